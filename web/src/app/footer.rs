@@ -167,6 +167,7 @@ impl App {
                 <Controls playing={player.is_playing()} speed={player.speed_text()} past={now > 0} can_follow={state.can_follow() && state.scenario().is_some() && !state.is_following()}/>
                 <TimelineBar {model} {now} {frontier} time={time.clone()} {preview}/>
                 <p class="run-position">
+                    if let Some(lesson) = state.scenario().filter(|_| state.stage_mode) { <b>{ t.own(lesson.title()) }</b>{ " · " } }
                     { time }{ " · " }
                     if let Some(skipped) = player.skipped() {
                         <span data-testid="skipped">{ t.fill(Key::BarSkipped, &[("time", &t.duration(skipped))]) }</span>

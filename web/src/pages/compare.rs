@@ -212,6 +212,7 @@ fn stage(pane: &Pane, texts: &Texts, size: (f64, f64), cache: &mut LayoutCache) 
         highlight: &Highlight::default(),
         options: &ViewOptions::default(),
         is_asking: false,
+        shows_replicas: false,
         focus: Default::default(),
         selected: ServerId::NONE,
         texts,

@@ -73,6 +73,12 @@ pub fn after(lesson: &str, path: Option<&Path>) -> Option<&'static str> {
     }
 }
 
+/// Whether a lesson is the first under its heading: on a path, or else in the course.
+pub fn begins_section(lesson: &str, path: Option<&Path>) -> bool {
+    let begins = |section: &Section| section.lessons().next() == Some(lesson);
+    path.map_or_else(|| CHAPTERS.iter().any(|chapter| begins(&chapter.main)), |path| path.sections.iter().any(begins))
+}
+
 const PROLOGUE: Section = section("prologue", "one-server two-copies a-majority");
 
 pub static CHAPTERS: [Chapter; 8] = [

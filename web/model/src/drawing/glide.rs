@@ -18,6 +18,13 @@ pub fn advance(shown: &Rc<Group>, target: &Rc<Group>, seconds: f64) -> Rc<Group>
     Advance { share: seconds / (seconds + INERTIA), fade: seconds / FADE }.group(shown, target)
 }
 
+/// The class of a group that comes and goes at once, because another text takes its place.
+pub const AT_ONCE: &str = "at-once";
+
+fn fades(group: &Group) -> bool {
+    !group.class.split(' ').any(|class| class == AT_ONCE)
+}
+
 struct Advance {
     share: f64,
     fade: f64,
@@ -39,11 +46,12 @@ impl Advance {
         for group in &mut next.groups {
             *group = match shown.groups.iter().find(|before| before.key == group.key) {
                 Some(before) => self.group(before, group),
+                None if !fades(group) => group.clone(),
                 None => Rc::new(Group { opacity: self.fade.min(1.0), ..Group::clone(group) }),
             };
         }
         for (index, gone) in shown.groups.iter().enumerate() {
-            if gone.opacity > self.fade && target.groups.iter().all(|group| group.key != gone.key) {
+            if fades(gone) && gone.opacity > self.fade && target.groups.iter().all(|group| group.key != gone.key) {
                 let fading = Group { opacity: gone.opacity - self.fade, action: None, ..Group::clone(gone) };
                 next.groups.insert(index.min(next.groups.len()), Rc::new(fading));
             }

@@ -53,6 +53,8 @@ pub struct Scene<'a> {
     pub options: &'a ViewOptions,
     /// A question is open, so the stage doesn't say who has a majority or how many ACKs are enough.
     pub is_asking: bool,
+    /// Whether the small trees of all servers stand beside the large one.
+    pub shows_replicas: bool,
     /// The message that is followed.
     pub focus: crate::follow::Focus<'a>,
     pub selected: ServerId,

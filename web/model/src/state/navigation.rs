@@ -49,6 +49,8 @@ pub struct Position {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Onward {
     Lesson(&'static str),
+    /// The first lesson of the next chapter, or of the next part of a path.
+    Chapter(&'static str),
     Course(Page),
 }
 
@@ -176,7 +178,7 @@ impl State {
     pub(super) fn go_onward(&mut self) {
         let is_open = self.scenario().is_some_and(|lesson| lesson.challenge().is_some()) && !self.is_solved();
         match self.onward().filter(|_| !self.is_embedded && !is_open) {
-            Some(Onward::Lesson(name)) => _ = self.reduce(Action::Scenario(name.into())),
+            Some(Onward::Lesson(name) | Onward::Chapter(name)) => _ = self.reduce(Action::Scenario(name.into())),
             Some(Onward::Course(page)) => _ = self.reduce(Action::Open(Some(Dialog::Course(page)))),
             None => {}
         }
@@ -186,7 +188,9 @@ impl State {
     pub fn onward(&self) -> Option<Onward> {
         let (lesson, path) = (self.place_in_course()?, self.path());
         match outline::after(lesson, path) {
-            Some(next) => scenarios::are_complete().then_some(Onward::Lesson(next)),
+            Some(_) if !scenarios::are_complete() => None,
+            Some(next) if outline::begins_section(next, path) => Some(Onward::Chapter(next)),
+            Some(next) => Some(Onward::Lesson(next)),
             None => path
                 .map(Page::Path)
                 .or(outline::chapter_of(lesson).map(Page::Chapter))

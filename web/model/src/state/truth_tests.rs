@@ -1,15 +1,18 @@
 //! What the lab says and shows must not contradict the run, or itself.
 
+use super::Onward;
 use crate::action::{Action, TimeAction, View};
-use crate::drawing::check;
+use crate::drawing::{Group, check, glide};
 use crate::pictures::Scene;
+use crate::pictures::servers::layout::LayoutCache;
+use crate::pictures::servers::{Marks, Stage};
 use crate::state::State;
 use crate::texts::Lang;
 use zebu_core::config::BrokenRule;
 use zebu_core::id::ServerId;
 use zebu_core::rng::Rng;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::sim::view::DisplayState;
+use zebu_core::sim::view::{DisplayState, Place};
 
 fn words(state: &State, view: View) -> String {
     check::words(&Scene { size: (1920.0, 760.0), ..state.scene() }.draw(view))
@@ -102,4 +105,100 @@ fn headline_meter_and_cards_agree_at_every_event_of_runs_with_faults() {
 fn a_coordinator_has_no_crown() {
     let state = State::at("#/s/2pc-blocks?run=end");
     assert!(!format!("{:?}", state.scene().draw(View::Participants)).contains("crown"));
+}
+
+#[test]
+fn in_two_phase_commit_a_participant_that_has_not_voted_frees_the_others() {
+    let [coordinator, unasked] = [1, 4].map(ServerId);
+    let mut state = State::at("#/?protocol=two-phase-commit&servers=4&step=4");
+    state.act(Action::Command(Command::Cut { from: coordinator, to: unasked, both: true }));
+    state.act(Action::Ask { client: ClientId(0), via: Some(coordinator), line: "set /x 1".into() });
+    state.act(Action::Time(TimeAction::Until(crate::history::run_until::Goal::Moves(5))));
+    state.act(Action::Command(Command::Kill { server: coordinator }));
+    state.act(Action::Time(TimeAction::Skip(2)));
+
+    let picture = words(&state, View::Servers);
+    assert_eq!(picture.matches("aborted").count(), 3, "{picture}");
+}
+
+#[test]
+fn no_link_runs_behind_a_server() {
+    let addresses =
+        (3..=9).map(|servers| format!("#/?servers={servers}&step=100")).chain(["#/s/reads-scale?run=end".into()]);
+    for (address, size) in
+        addresses.flat_map(|address| [(1280.0, 460.0), (1920.0, 760.0)].map(|size| (address.clone(), size)))
+    {
+        let state = State::at(&address);
+        let layout = Stage::still(&Scene { size, ..state.scene() }).layout;
+
+        let ids = state.servers();
+        let links = ids
+            .iter()
+            .flat_map(|from| ids.iter().filter(move |to| from < *to).map(move |to| (Place::Server(*from), *to)));
+        let tethers = state.view.clients.iter().filter_map(|client| Some((Place::Client(client.id), client.server?)));
+        for (from, to) in links.chain(tethers) {
+            let (start, end) = layout.ends(from, Place::Server(to)).unwrap();
+            let others = layout.servers.iter().filter(|(id, _)| *id != to && Place::Server(*id) != from);
+            let hiding: Vec<_> = others.filter(|(_, card)| card.is_crossed(start, end)).map(|(id, _)| id).collect();
+            assert!(hiding.is_empty(), "{address} at {size:?}: {from} to {to} is behind {hiding:?}");
+        }
+    }
+}
+
+#[test]
+fn on_a_phone_the_cards_show_their_logs_or_else_the_open_write() {
+    let phone = |state: &State| {
+        let marks = Marks { has_controls: true, is_scripted: true, ..Marks::default() };
+        check::words(
+            &Stage::new(&Scene { size: (390.0, 400.0), ..state.scene() }, marks, &mut LayoutCache::default()).drawing,
+        )
+    };
+    assert_eq!(phone(&State::at("#/s/leader-crash?paused")).matches("|log|").count(), 5);
+
+    let mut state = State::at_start_of("leader-in-minority", Lang::En);
+    (0..2).for_each(|_| assert!(state.finish_passage()));
+    assert_eq!(phone(&state).matches("logged /x=A").count(), 2, "{}", phone(&state));
+}
+
+#[test]
+fn the_epoch_has_one_name_at_a_time_while_islands_change() {
+    fn names(group: &Group) -> usize {
+        usize::from(group.class.contains("epoch-name")) + group.groups.iter().map(|inner| names(inner)).sum::<usize>()
+    }
+
+    let mut state = State::at("#/?step=300");
+    state.act(Action::Partition("1,2,3 | 4,5".into()));
+    let before = state.scene().draw(View::Servers).root;
+    state.act(Action::Command(Command::HealAll));
+    assert_eq!(
+        (names(&before), names(&glide::advance(&before, &state.scene().draw(View::Servers).root, 0.02))),
+        (2, 1)
+    );
+}
+
+#[test]
+fn lessons_leave_out_sessions_and_equal_trees() {
+    let mut state = State::at_start_of("majority-in-order", Lang::En);
+    state.finish_passage();
+    assert!(!words(&state, View::Logs).contains("session"));
+
+    let mut state = State::at("#/s/one-shot-watch?run=end");
+    assert!(!words(&state, View::Tree).contains("same tree"));
+    state.act(Action::Tools);
+    assert!(words(&state, View::Tree).contains("same tree"));
+}
+
+#[test]
+fn the_majorities_show_that_the_write_has_survived() {
+    let picture = words(&State::at("#/s/committed-survives?run=end"), View::Majorities);
+    assert!(picture.contains("/x=precious") && picture.matches("has it now").count() == 2, "{picture}");
+}
+
+#[test]
+fn the_end_of_a_chapter_is_named() {
+    let onward = |lesson: &str| State::at(&format!("#/s/{lesson}?run=end")).onward();
+    assert_eq!(
+        (onward("two-copies"), onward("a-majority")),
+        (Some(Onward::Lesson("a-majority")), Some(Onward::Chapter("one-write")))
+    );
 }

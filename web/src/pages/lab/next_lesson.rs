@@ -9,6 +9,7 @@ use zebu_lab_model::texts::{Key, Texts};
 pub fn way_on(texts: &Texts, onward: Onward) -> (String, Action) {
     match onward {
         Onward::Lesson(name) => (texts.t(Key::ScenarioAfter), Action::Scenario(name.into())),
+        Onward::Chapter(name) => (texts.t(Key::ScenarioNextChapter), Action::Scenario(name.into())),
         Onward::Course(page) => (texts.t(Key::CourseFinish), Action::Open(Some(Dialog::Course(page)))),
     }
 }

@@ -1,7 +1,7 @@
 //! Two quorums of the run as frames around their servers, so that their overlap can be seen. During a reconfiguration
 //! the frames are the old and the new voters.
 
-use super::quorums::{self, Quorum};
+use super::quorums::{self, Decision, Quorum};
 use super::roster::{self, Member};
 use super::sheet::{self, Sheet, Tally};
 use crate::action::View;
@@ -10,7 +10,7 @@ use crate::geometry::Area;
 use crate::pictures::Scene;
 use crate::texts::Key;
 use zebu_core::collections::order;
-use zebu_core::id::ServerId;
+use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::view::{ConfigView, MembersView, WorldView};
 
 /// Servers with a frame around them.
@@ -18,6 +18,8 @@ use zebu_core::sim::view::{ConfigView, MembersView, WorldView};
 struct Frame {
     title: String,
     members: Vec<ServerId>,
+    /// The write that they have logged.
+    write: Option<Zxid>,
     /// Those who have acknowledged a change of the voters, and how many must.
     acknowledged: Option<(Vec<ServerId>, usize)>,
 }
@@ -57,7 +59,12 @@ pub fn draw(scene: &Scene<'_>) -> Group {
         }
     }
     for (index, member) in members.iter().enumerate() {
-        let detail = if is_in(member) == [true, true] { scene.texts.t(Key::MajoritiesBoth) } else { String::new() };
+        let write = frames[0].write.and_then(|zxid| super::logs::find(member.server, zxid));
+        let detail = match is_in(member) {
+            [true, true] => scene.texts.t(Key::MajoritiesBoth),
+            [false, _] if write.is_some_and(|cell| cell.committed) => scene.texts.t(Key::MajoritiesHasWrite),
+            _ => String::new(),
+        };
         root.add(member.standing(&sheet, place(index), ("good-text", &detail)));
     }
     root.add(sheet.verdict("verdict", footer, None, ("bold-text", &sentence)));
@@ -100,6 +107,7 @@ fn reconfiguration(scene: &Scene<'_>) -> Option<([Frame; 2], String)> {
         Frame {
             title: scene.texts.fill(key, &[("need", &config.quorum), ("n", &config.voters.len())]),
             members: config.voters.clone(),
+            write: None,
             acknowledged: answered.as_ref().map(|all| (own(all), config.quorum)),
         }
     };
@@ -127,7 +135,16 @@ fn decisions(scene: &Scene<'_>) -> Option<([Frame; 2], String)> {
         }
     };
 
-    let frame = |quorum: Quorum<'_>| Frame { title: quorum.title(texts), members: quorum.members, acknowledged: None };
+    let frame = |quorum: Quorum<'_>| {
+        let write = if let Decision::Committed(zxid) = quorum.decision { Some(zxid) } else { None };
+        let content = write.and_then(|zxid| super::logs::content(scene, zxid)).map(|content| format!(" · {content}"));
+        Frame {
+            title: quorum.title(texts) + &content.unwrap_or_default(),
+            members: quorum.members,
+            write,
+            acknowledged: None,
+        }
+    };
     let Some(first) = first else { return Some(([frame(second), Frame::default()], texts.t(Key::MajoritiesOne))) };
 
     let common = first.members.iter().filter(|id| second.members.contains(id)).count();

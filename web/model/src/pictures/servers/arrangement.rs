@@ -37,10 +37,10 @@ impl Room {
             3 => self.stretched(&[point(1.0, 0.0), point(2.0, 1.0), point(0.0, 1.0)]),
             4 => self.stretched(&[point(0.0, 0.0), point(1.0, 0.0), point(1.0, 1.0), point(0.0, 1.0)]),
             5 => {
-                // A narrow picture needs room for a finger between the lower two.
-                let foot = if self.centres.width() < self.card.0 * 3.0 { 0.75 } else { 0.52 };
+                // A narrow picture needs room for a finger between the lower two, and for the logs of the upper three.
+                let (foot, arm) = if self.centres.width() < self.card.0 * 3.0 { (0.75, 0.45) } else { (0.52, 0.36) };
                 self.stretched(
-                    &[(0.0, 0.0), (1.0, 0.36), (foot, 1.0), (-foot, 1.0), (-1.0, 0.36)].map(|(x, y)| point(x, y)),
+                    &[(0.0, 0.0), (1.0, arm), (foot, 1.0), (-foot, 1.0), (-1.0, arm)].map(|(x, y)| point(x, y)),
                 )
             }
             _ => self.roomiest([0.0, 0.5].into_iter().map(|turn| self.ellipse(count, turn))),

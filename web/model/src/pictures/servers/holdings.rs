@@ -158,7 +158,8 @@ impl Canvas<'_> {
             };
             (cell.zxid, state, if details { cell.zxid.to_string() } else { self.content(&cell.label) })
         };
-        let cells = server.log.iter().rev().filter(|cell| details || !cell.committed || !is_session(&cell.label));
+        let is_open = |cell: &LogCell| !cell.committed && server.serving;
+        let cells = server.log.iter().rev().filter(|cell| details || is_open(cell) || !is_session(&cell.label));
         let mut entries: Vec<_> = cells.take(ENTRIES).map(entry).collect();
 
         // A snapshot from the leader replaces the log before it is on the disk.

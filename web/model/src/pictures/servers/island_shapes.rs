@@ -4,6 +4,7 @@ use super::Canvas;
 use super::islands::{self, Island};
 use super::layout::{CHANNEL, IslandPlace, TITLE};
 use crate::action::{Action, View};
+use crate::drawing::glide::AT_ONCE;
 use crate::drawing::parts::{self, EntryState};
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::{Area, Point};
@@ -22,7 +23,7 @@ impl Canvas<'_> {
         let mut layer = Group::new("islands", "");
         for (index, (island, place)) in islands.iter().zip(&self.layout.islands).enumerate() {
             let epoch = self.epoch_of(island).filter(|_| self.epoch_word().is_some());
-            let mut group = Group::new(index, "island").class(epoch.map_or("e0", epoch_class));
+            let mut group = Group::new(index, "island").class(AT_ONCE).class(epoch.map_or("e0", epoch_class));
             group.rect("island-ground", place.area, self.size * 1.1);
 
             if let Some(epoch) = epoch.filter(|epoch| self.is_new(*epoch)) {
@@ -87,7 +88,8 @@ impl Canvas<'_> {
         if let Some((name, state)) = self.epoch_name(island, room - text::width(&short, size) - size * 1.4) {
             let width = text::width(&name, size) + size;
             let area = Area::around(start.moved(room - width / 2.0, 0.0), width, size * 1.6);
-            group.add(parts::entry("epoch", area, size, state, &name).class("epoch-name"));
+            let key = format!("epoch-{name}-{}", self.layout.islands.len());
+            group.add(parts::entry(&key, area, size, state, &name).class("epoch-name").class(AT_ONCE));
             self.taken.area(area);
             room -= width + size * 0.3;
         }

@@ -93,7 +93,7 @@ pub struct LayoutCache(Option<(Request, Rc<Layout>)>);
 impl LayoutCache {
     pub(super) fn get(&mut self, request: Request) -> Rc<Layout> {
         let known = self.0.take().filter(|(known, _)| *known == request);
-        let layout = known.map_or_else(|| Rc::new(request.solve()), |(_, layout)| layout);
+        let layout = known.map_or_else(|| Rc::new(request.solve().with_detours(&request.seats)), |(_, layout)| layout);
         self.0 = Some((request, layout.clone()));
         layout
     }
@@ -111,6 +111,8 @@ pub struct Layout {
     pub servers: Vec<(ServerId, Area)>,
     /// The clients that have room.
     pub clients: Vec<ClientPlace>,
+    /// The ends of the lines that would run behind a server otherwise.
+    pub(super) detours: BTreeMap<(Place, Place), (Point, Point)>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -209,8 +211,16 @@ impl Request {
         let area = Area::new(0.0, 0.0, self.size.0, self.size.1);
         let body = Area { top: grid.area.top, ..area };
         let islands = vec![IslandPlace { members: self.sites.concat(), area, body, has_meter: false }];
-        let mut layout =
-            Layout { size: self.size, type_size: grid.type_size, detail, islands, sites, servers, clients: Vec::new() };
+        let mut layout = Layout {
+            size: self.size,
+            type_size: grid.type_size,
+            detail,
+            islands,
+            sites,
+            servers,
+            clients: Vec::new(),
+            detours: BTreeMap::new(),
+        };
         layout.place_clients(&self.seats);
         layout
     }
@@ -307,6 +317,7 @@ impl Request {
                 sites: SitePlan::default(),
                 servers,
                 clients: Vec::new(),
+                detours: BTreeMap::new(),
             },
             fits,
         )
@@ -389,6 +400,10 @@ impl Layout {
 
     /// The ends of the line between two places, at their edges.
     pub fn ends(&self, from: Place, to: Place) -> Option<(Point, Point)> {
+        if let Some(ends) = self.detours.get(&(from, to)) {
+            return Some(*ends);
+        }
+
         let (from, to) = (self.area_of(from)?, self.area_of(to)?);
         Some((from.exit(from.middle(), to.middle()), to.exit(to.middle(), from.middle())))
     }
@@ -410,6 +425,22 @@ impl Layout {
         taken
     }
 
+    fn with_detours(mut self, seats: &[Seat]) -> Layout {
+        let links = self.links().map(|(a, b)| (Place::Server(a), Place::Server(b)));
+        let tethers =
+            seats.iter().filter_map(|(client, server)| Some((Place::Client(*client), Place::Server((*server)?))));
+
+        let detour = |(from, to): (Place, Place)| {
+            let others = self.servers.iter().filter(|(id, _)| ![from, to].contains(&Place::Server(*id)));
+            let others: Vec<Area> = others.map(|(_, card)| *card).collect();
+            let (start, end) =
+                super::detours::between(self.area_of(from)?, self.area_of(to)?, &others, self.type_size)?;
+            Some([((from, to), (start, end)), ((to, from), (end, start))])
+        };
+        self.detours = links.chain(tethers).filter_map(detour).flatten().collect();
+        self
+    }
+
     fn place_clients(&mut self, seats: &[Seat]) {
         let mut taken = Taken::new(self.size.0, self.size.1);
         self.servers.iter().for_each(|(_, card)| taken.area(card.grown(self.type_size * 0.6)));
@@ -424,6 +455,7 @@ impl Layout {
         for (index, (id, server)) in seats.iter().enumerate() {
             let may_speak = seats.len() <= FEW_CLIENTS || index < 2;
             let with_words = may_speak.then(|| self.seat_near(*server, CLIENT, &taken)).flatten();
+            let with_words = with_words.filter(|seat| index < 2 || !self.is_behind_a_server(*seat, *server));
             let Some(area) = with_words.or_else(|| self.seat_near(*server, BARE_CLIENT, &taken)) else { continue };
             taken.area(area);
             self.clients.push(ClientPlace {
@@ -441,6 +473,15 @@ impl Layout {
         let is_above =
             server.and_then(|id| self.server(id)).is_some_and(|card| seat.middle().y < card.top + inset / 2.0);
         point(seat.middle().x, if is_above { seat.bottom - inset } else { seat.top + inset })
+    }
+
+    /// Whether another card stands between a client and its server.
+    fn is_behind_a_server(&self, seat: Area, server: Option<ServerId>) -> bool {
+        let (disc, card) = (
+            self.disc_in(seat, server),
+            server.and_then(|id| self.server(id)).unwrap_or(Area::new(0.0, 0.0, 0.0, 0.0)),
+        );
+        self.servers.iter().any(|(_, other)| *other != card && other.is_crossed(disc, card.middle()))
     }
 
     /// The best free place for a client: close to its server, on no link, and with a clear line to the server.
@@ -468,8 +509,7 @@ impl Layout {
             }
 
             let is_on_link = centres.iter().any(|a| centres.iter().chain([&middle]).any(|b| seat.is_crossed(*a, *b)));
-            let is_behind =
-                self.servers.iter().any(|(_, other)| *other != card && other.is_crossed(disc, card.middle()));
+            let is_behind = self.is_behind_a_server(seat, server);
             let cost = cost + if is_on_link { 10.0 } else { 0.0 } + if is_behind { 20.0 } else { 0.0 };
             if best.is_none_or(|(best, _)| cost < best) {
                 best = Some((cost, seat));

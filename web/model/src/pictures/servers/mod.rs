@@ -4,6 +4,7 @@
 pub(super) mod arrangement;
 mod card;
 mod clients;
+mod detours;
 pub mod gestures;
 mod holdings;
 mod island_shapes;

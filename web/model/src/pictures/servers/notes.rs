@@ -3,6 +3,7 @@
 use super::Canvas;
 use super::holdings::{has_decided, is_session};
 use super::islands::{Island, is_established};
+use super::layout::Detail;
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::Area;
 use crate::pictures::timer_arc;
@@ -42,8 +43,11 @@ impl Canvas<'_> {
             .or_else(|| self.slow_disk(server))
             .or_else(|| self.old_epoch(server, island));
         let class = if alarm.is_some() { "alarm-text outlined-text" } else { "bold-text outlined-text" };
-        let words =
-            alarm.or_else(|| self.promise(server)).or_else(|| self.work(server)).or_else(|| self.news(server))?;
+        let words = alarm
+            .or_else(|| self.promise(server))
+            .or_else(|| self.open_write(server))
+            .or_else(|| self.work(server))
+            .or_else(|| self.news(server))?;
         Some((class, words))
     }
 
@@ -85,6 +89,16 @@ impl Canvas<'_> {
     fn promise(&self, server: &ServerView) -> Option<String> {
         let is_open = server.protocol.is_none() && server.accepted > server.current;
         is_open.then(|| self.scene.texts.fill(Key::ServerPromised, &[("n", &server.accepted)]))
+    }
+
+    /// What a card without room for its log would show as a dashed entry. Under load, that would only flicker.
+    fn open_write(&self, server: &ServerView) -> Option<String> {
+        let is_told = self.marks.is_scripted && self.layout.detail < Detail::Log && self.epoch_word().is_some();
+        let cell = server
+            .log
+            .last()
+            .filter(|cell| is_told && server.serving && !cell.committed && !is_session(&cell.label))?;
+        Some(self.scene.texts.fill(Key::ServerLogged, &[("write", &self.transaction(&cell.label))]))
     }
 
     /// After many reads: how the work was shared.

@@ -66,8 +66,8 @@ pub(super) fn draw(scene: &Scene<'_>) -> Group {
 
 /// One large tree with all clients, and a small one for each server.
 fn single(facts: &Facts<'_>, replica: Replica<'_>) -> Vec<Group> {
-    let servers: Vec<_> = facts.scene.view.servers.iter().collect();
-    let (mut area, side) = facts.areas(true);
+    let servers: Vec<_> = facts.scene.view.servers.iter().filter(|_| facts.scene.shows_replicas).collect();
+    let (mut area, side) = facts.areas(!servers.is_empty());
     let is_searching = facts.scene.options.tree.search.is_some();
     if is_searching {
         area.top += TOOLBAR.1;

@@ -61,12 +61,22 @@ impl State {
             highlight: &self.view_options.highlight,
             options: &self.view_options,
             is_asking: self.question().is_some() || self.is_at_first_question(),
+            shows_replicas: self.shows_replicas(),
             focus: self.focus(),
             selected: self.selected,
             texts: &self.texts,
             size: (self.size.0.max(SMALLEST.0), self.size.1.max(SMALLEST.1)),
             smallest_type: if self.stage_mode && self.size.0 >= 680.0 { CLASS_TYPE } else { SMALL_TYPE },
         }
+    }
+
+    /// A lesson leaves them out, unless it is about certain servers or one has failed.
+    fn shows_replicas(&self) -> bool {
+        let has_fault =
+            self.view.servers.iter().any(|server| !server.serving || server.paused) || !self.view.links.is_empty();
+        let names_servers =
+            || (0..).map_while(|number| self.show_of(number)).any(|show| !show.highlight.servers.is_empty());
+        self.show_of(0).is_none() || self.tools || has_fault || names_servers()
     }
 
     /// It already holds while the last caption before the question is still being read.

@@ -61,7 +61,23 @@ pub fn columns(scene: &Scene<'_>) -> Vec<Column> {
         let cells = scene.view.servers.iter().filter_map(|server| Some((server.id, cell(scene, server, position)?)));
         Column { position, cells: cells.collect() }
     };
-    positions.into_iter().map(column).filter(|column| !column.cells.is_empty()).collect()
+    let mut columns: Vec<Column> =
+        positions.into_iter().map(column).filter(|column| !column.cells.is_empty()).collect();
+
+    if let Some(first) = columns.iter().position(|column| !is_settled_session(scene, column)) {
+        columns.drain(..first);
+    }
+    columns
+}
+
+/// A session that every server has tells nothing, unless a lesson or the user asks for it.
+fn is_settled_session(scene: &Scene<'_>, column: &Column) -> bool {
+    let is_settled = |server: &ServerView| {
+        let entry = column.cell(server.id).and_then(|cell| find(server, cell.zxid));
+        let is_shown = |entry: &LogCell| scene.options.details || scene.highlight.zxids.contains(&entry.zxid);
+        entry.is_some_and(|entry| message::is_session(&entry.label) && !is_shown(entry))
+    };
+    scene.view.servers.iter().all(is_settled)
 }
 
 pub fn is_raft(scene: &Scene<'_>) -> bool {

@@ -201,8 +201,8 @@ fn chair(buyer: &str, size: f64) -> Group {
 /// A sold seat has the colour of its customer.
 fn colour(customer: &str) -> &'static str {
     match customer {
-        "A" => "e1",
-        "B" => "e2",
+        "A" => "c1",
+        "B" => "c2",
         _ => "e0",
     }
 }

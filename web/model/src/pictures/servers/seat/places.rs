@@ -43,6 +43,7 @@ pub fn layout(scene: &Scene<'_>) -> Layout {
 
     let clients = customers(scene, &servers, top + (BODY - 3.2) * size, size);
     Layout {
+        detours: Default::default(),
         size: scene.size,
         type_size: size,
         detail: Detail::Value,
