@@ -37,7 +37,6 @@ test('a recorded lesson with a question survives a reload, and its link opens in
   await click(lab, 'Preview');
   await lab.page.getByText('What comes first?').first().waitFor();
   await click(lab, 'Back to editing');
-  await click(lab, 'Menu');
   await click(lab, 'Share');
   assert.equal(new URL(lab.page.url()).hash, '#/edit');
 
@@ -66,7 +65,6 @@ test('a full storage is told, and the draft can still be kept as a file', async 
 
   await lab.go('#/?paused');
   await lab.go('#/edit');
-  await click(lab, 'Menu');
   await click(lab, 'Share');
   const [download] = await Promise.all([lab.page.waitForEvent('download'), click(lab, 'Save as a file')]);
   const text = readFileSync(await download.path(), 'utf8');

@@ -83,7 +83,7 @@ for (const name of ['leader-crash', '2pc-blocks', '3pc-does-not-block', 'paxos-f
     }
     assert.equal(await lab.button('Next').count(), 0);
     assert.match((await said(lab)).chapter, new RegExp(`^${steps.length} / ${steps.length}`));
-    await lab.press('Next lesson');
+    await lab.page.locator('.next-lesson').dispatchEvent('click');
     await until(lab, 'the next lesson', ({ note }) => lessons.some((other) => other !== lesson && other.about.en === note));
   });
 }

@@ -23,11 +23,11 @@ test('a path goes on after a reload, and Back retraces it', async () => {
   await lab.press('To the end');
   const note = await lab.text('note');
   await page.reload();
-  await lab.press('Next lesson');
+  await lab.press('Next chapter');
   await shows(lab, lesson('one-write').title.en);
 
   await page.goBack();
-  await lab.button('Next lesson').waitFor();
+  await lab.button('Next chapter').waitFor();
   assert.equal(await lab.text('note'), note);
   await page.goBack();
   await page.locator('[data-scenario="a-majority"] [data-testid="done"]').waitFor();

@@ -49,7 +49,7 @@ impl App {
                 if let Some(referee) = state.referee() {
                     { time_buttons(state, referee) }
                 } else if let Some(scenario) = scenario {
-                    <Steps {scenario}/>
+                    <Steps {scenario} is_playing={state.player().is_playing()}/>
                 } else if state.is_following() {
                     { message_buttons(&state.texts, state.score()) }
                 }

@@ -7,6 +7,7 @@ use crate::pages::lab::next_lesson::way_on;
 use crate::pages::lab::question::{answer_card, challenge_card, question_card, textbook_card};
 use crate::widgets::Button;
 use crate::widgets::context::use_lab;
+use crate::widgets::playback::play_button;
 use crate::widgets::term::TextWithTerms;
 use yew::prelude::*;
 use zebu_lab_model::action::Action;
@@ -91,11 +92,12 @@ fn ending(t: &Texts, scenario: &ScenarioText) -> String {
 #[derive(Properties, PartialEq)]
 pub struct StepsProps {
     pub scenario: ScenarioText,
+    pub is_playing: bool,
 }
 
 /// The way through a lesson. Next is last, so that it never moves, and at the end it leads to the next lesson.
 #[component]
-pub fn Steps(StepsProps { scenario }: &StepsProps) -> Html {
+pub fn Steps(StepsProps { scenario, is_playing }: &StepsProps) -> Html {
     let t = &use_lab().texts;
     let (class, (label, action)) = match scenario.next_lesson.filter(|_| !scenario.more) {
         Some(onward) => (classes!("primary", "next-lesson"), way_on(t, onward)),
@@ -106,6 +108,7 @@ pub fn Steps(StepsProps { scenario }: &StepsProps) -> Html {
     html! {
         <div class="next-row">
             <span class="lesson-progress" data-testid="chapter">{ of(t, scenario) }</span>
+            if scenario.next_exercise.is_none() { { play_button(t, *is_playing, "round phone-play") } }
             if let Some(exercise) = scenario.next_exercise {
                 <Button class="your-turn" label={t.t(if scenario.is_exercise { Key::TurnAnother } else { Key::TurnTitle })} action={Action::Exercise(exercise)}/>
             } else if scenario.prepares_puzzle {
