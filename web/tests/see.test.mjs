@@ -63,7 +63,9 @@ test('the log of a dead server stays, and votes for it no longer count', async (
   const leader = await lab.leader();
   await lab.send('create /a 1', leader.id);
   const before = (await lab.stepUntil('it is everywhere', (all) => all.every((server) => server.committed === '1:2')))[leader.id - 1];
+  await lab.view('servers');
   await lab.press(`Stop server ${leader.id}`);
+  await lab.view('logs');
   await settle(lab);
   const dead = (await lab.servers())[leader.id - 1];
   assert.deepEqual([dead.state, dead.logged, dead.committed], ['down', before.logged, before.committed]);
@@ -309,7 +311,7 @@ test('the presenter has a separate window, and closing it does no harm', async (
     await settle(lab);
   }
   await said.waitFor();
-  await notes.locator('#next').filter({ hasText: 'The majority stops hearing' }).waitFor();
+  await notes.locator('#next').filter({ hasText: 'heard no leader' }).waitFor();
   await notes.close();
   const before = Number(await lab.text('events'));
   await lab.press('Step');
