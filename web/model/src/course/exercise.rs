@@ -53,7 +53,7 @@ impl Exercise {
         // Five servers need more ACKs and more comparisons.
         let servers = match self.subject {
             Subject::Write if self.seed.is_multiple_of(2) => 5,
-            Subject::Election if self.seed % 4 != 1 => 5,
+            Subject::Election if self.seed % 3 == 2 || self.seed % 6 == 4 => 5,
             Subject::Write | Subject::Election | Subject::Recovery => 3,
         };
         let mut script = Script { servers, rng: Rng::new(self.seed), steps: Vec::new(), places: Vec::new(), value: 0 };
@@ -64,7 +64,7 @@ impl Exercise {
         };
         match self.subject {
             Subject::Write => script.write(),
-            Subject::Election => script.election(),
+            Subject::Election => script.election(self.seed),
             Subject::Recovery => script.recovery(self.seed),
         }
 
@@ -111,8 +111,39 @@ impl Script {
         self.passage(followers[0], Key::ExerciseWriteFollower, Script::confirmed_write);
     }
 
-    /// Some servers miss writes. Then all start at once, and the student is one that has all writes but doesn't win.
-    fn election(&mut self) {
+    /// All servers start at once. In turn, the student's server has all writes, lacks some, or has another epoch.
+    fn election(&mut self, seed: u64) {
+        let (you, late) = match seed % 3 {
+            0 => self.differ_in_epochs(seed.is_multiple_of(2)),
+            other => self.differ_in_writes(other == 2),
+        };
+        self.press("kill", json!("up"));
+
+        // The worse votes come first, so the student both keeps and adopts one. A server that is behind would also relay
+        // the best vote, so that reaches it late too.
+        for from in &late {
+            for to in (1..=self.servers).filter(|to| *to == you || !late.contains(to)) {
+                self.press("delay", json!({ "from": from, "to": to, "ms": 30 }));
+            }
+        }
+        self.passage(you, Key::ExerciseElectionOver, |script| {
+            script.press("restart", json!("all"));
+            script.until(json!({ "state": { "at": you, "is": "following" } }));
+        });
+    }
+
+    /// Server 3 has the longest log, but the others have a later epoch. Returns the student's server, and those with a
+    /// better vote.
+    fn differ_in_epochs(&mut self, is_old_leader: bool) -> (u64, Vec<u64>) {
+        self.begin(3);
+        (0..self.rng.below(3)).for_each(|_| self.confirmed_write());
+        self.lose_leader_with_write(false);
+
+        if is_old_leader { (3, vec![1, 2]) } else { (1, vec![2]) }
+    }
+
+    /// Some servers miss writes. Returns the student's server, and those with a better vote.
+    fn differ_in_writes(&mut self, is_behind: bool) -> (u64, Vec<u64>) {
         let leader = self.servers / 2 + 1;
         let mut others = self.begin(leader);
         // A server hears a worse vote only from one with a larger number. The others hear its vote first, and adopt it.
@@ -125,24 +156,11 @@ impl Script {
             (0..=self.rng.below(2)).for_each(|_| self.confirmed_write());
         }
         self.press("kill-client", json!("A"));
-        self.press("kill", json!("up"));
 
         others.push(leader);
-        let winner = others.iter().copied().max().unwrap_or(leader);
-        others.retain(|server| *server != winner);
-        let you = others.iter().copied().min().unwrap_or(1);
-
-        // The worse votes come first, so the student both keeps and adopts one. A server that is behind would also relay
-        // the best vote, so that reaches it late too.
-        for from in others.iter().chain([&winner]) {
-            for to in behind.iter().chain([&you]).filter(|to| *to != from) {
-                self.press("delay", json!({ "from": from, "to": to, "ms": if *from == you { 0 } else { 30 } }));
-            }
-        }
-        self.passage(you, Key::ExerciseElectionOver, |script| {
-            script.press("restart", json!("all"));
-            script.until(json!({ "state": { "at": you, "is": "following" } }));
-        });
+        others.sort_unstable();
+        let you = if is_behind { behind[behind.len() - 1] } else { others.remove(0) };
+        (you, others)
     }
 
     /// The student is the leader when a server returns, and then a follower when the leader fails.
