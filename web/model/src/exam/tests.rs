@@ -152,7 +152,7 @@ fn logs_are_read_as_books_and_servers_write_them() {
 #[test]
 fn an_assumed_epoch_is_named() {
     let form = with_logs(Protocol::ZooKeeper, &["1:3".into(), "1:2 2:1".into(), "1:2".into()]);
-    assert!(form.read().unwrap().assumption(&texts(&form)).unwrap().contains("For server 3,"));
+    assert!(form.read().unwrap().assumption(&texts(&form)).unwrap().contains("epoch of server 3 blank"));
 }
 
 #[test]
