@@ -93,7 +93,7 @@ impl Wording<'_> {
         let say = |key, values: &[(&str, &dyn Display)]| t.fill(key, &[values, &[("s", &name(place))]].concat());
         match *change {
             Change::Forwards => say(Key::FollowForwards, &[]),
-            Change::Proposes(zxid) => say(Key::FollowProposes, &[("zxid", &zxid)]),
+            Change::Proposes(_) => say(Key::FollowProposes, &[]),
             Change::Logs { is_acknowledged: false, .. } => say(Key::FollowLogs, &[]),
             Change::Logs { is_acknowledged: true, .. } => say(Key::FollowAcksEarly, &[]),
             Change::Acknowledges(_) => say(Key::FollowAcks, &[]),

@@ -265,6 +265,18 @@ impl Canvas<'_> {
             room -= width + gap;
             entries.insert(0, (cell, content, width));
         }
+
+        // Without a sign, a longer log would seem to lack the first entries of a shorter one.
+        if shows_numbers && entries.len() < server.log.len() {
+            let sign = text::width("…", size);
+            if room < sign && entries.len() > 1 {
+                entries.remove(0);
+            }
+            if let Some((_, content, width)) = entries.first_mut() {
+                content.insert(0, '…');
+                *width += sign;
+            }
+        }
         entries
     }
 }

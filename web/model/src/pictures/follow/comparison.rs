@@ -112,8 +112,7 @@ impl Canvas<'_> {
         let width = parts::meter_width(slots, size).max(text::width(&title, size));
         let card = self.layout.area(Place::Server(counter))?;
         let places = self.layout.around(card, (width, size * 3.4), &[0.8]);
-        let clear = places.clone().filter(|area| !self.layout.is_on_link(*area));
-        let area = self.taken.take(clear.chain(places))?;
+        let area = self.taken.take(self.layout.off_links_first(card, places))?;
 
         let names: Vec<String> = servers.iter().map(ServerId::to_string).collect();
         let mut group = Group::new(format!("meter-{counter}"), "in-ink").at(Point { x: area.left, y: area.top });

@@ -84,8 +84,7 @@ impl Layout {
             let Some(card) = home(scene, client).and_then(|server| self.area(Place::Server(server))) else { continue };
             // Far enough from its server for a message between them, and not on a link.
             let places = self.around(card, (width, height), &[7.5, 5.0, 2.5, 0.4]);
-            let clear = places.clone().filter(|area| !self.is_on_link(*area));
-            let Some(area) = taken.take(clear.chain(places)) else { continue };
+            let Some(area) = taken.take(self.off_links_first(card, places)) else { continue };
 
             // Its words are on the side that is turned away from its server.
             let y = if area.bottom < card.top { area.bottom - self.size * 1.1 } else { area.top + self.size * 1.1 };
@@ -114,10 +113,19 @@ impl Layout {
         });
         let middle = self.stage.middle().moved(0.0, self.stage.height() * 0.12);
         let inwards = [0.6, 0.75, 0.9].map(|share| Area::around(card.middle().towards(middle, share), width, height));
-        places.chain(inwards).collect::<Vec<_>>().into_iter()
+        places.chain(inwards).chain([Area::around(self.stage.middle(), width, height)]).collect::<Vec<_>>().into_iter()
     }
 
-    pub fn is_on_link(&self, area: Area) -> bool {
+    /// These places, first those on no link, and then those on none of this card, where its messages travel.
+    pub fn off_links_first(&self, card: Area, places: std::vec::IntoIter<Area>) -> Vec<Area> {
+        let is_on_own_link =
+            |area: &Area| self.places.iter().any(|(_, to)| area.is_crossed(card.middle(), to.middle()));
+        let mut places: Vec<Area> = places.collect();
+        places.sort_by_cached_key(|area| (is_on_own_link(area), self.is_on_link(*area)));
+        places
+    }
+
+    fn is_on_link(&self, area: Area) -> bool {
         let servers =
             || self.places.iter().filter(|(place, _)| matches!(place, Place::Server(_))).map(|(_, card)| card.middle());
         let links = servers().flat_map(|from| servers().map(move |to| (from, to)));

@@ -4,9 +4,11 @@ use super::Canvas;
 use crate::drawing::{Anchor, Group, parts, text};
 use crate::follow::Progress;
 use crate::follow::message::{Meaning, is_session};
+use crate::follow::rules::Topic;
 use crate::geometry::{Area, Point};
 use crate::history::messages::SentMessage;
 use crate::pictures::colours::candidate_class;
+use crate::texts::Key;
 use zebu_core::sim::view::{DisplayState, Flight, Place};
 
 /// The most other messages, and the widest text on one in type sizes.
@@ -63,7 +65,10 @@ impl<'a> Canvas<'a> {
             let label = self.label(meaning, &flight.kind, &flight.label, size);
             let rest = self.rest((from, to), &WAITING, &label, size);
 
-            let pill = pill(flight.id, rest.unwrap_or(from.towards(to, WAITING[0])), rest.map(|_| &*label), size);
+            let dots = WAITING.map(|share| Area::around(from.towards(to, share), size * 0.8, size * 0.8));
+            let Some(at) = rest.or_else(|| Some(self.taken.take(dots)?.middle())) else { continue };
+
+            let pill = pill(flight.id, at, rest.map(|_| &*label), size);
             layer.add(pill.class(self.colour(meaning)).class("is-receded").class_if(flight.lost, "is-held"));
         }
         layer
@@ -90,6 +95,9 @@ impl<'a> Canvas<'a> {
     fn label(&self, meaning: Meaning, kind: &str, label: &str, size: f64) -> String {
         let words = if self.scene.options.details {
             format!("{kind} {label}")
+        } else if let (Meaning::Proposal(zxid), Topic::Recovery) = (meaning, self.topic) {
+            // The disks show numbers here.
+            self.scene.texts.fill(Key::FollowLabelForwarded, &[("what", &zxid)])
         } else {
             self.wording().label(meaning, kind, label)
         };
@@ -103,8 +111,18 @@ impl<'a> Canvas<'a> {
     /// The first free place at these shares of the way, or else beside the way.
     fn rest(&mut self, (from, to): (Point, Point), shares: &[f64], label: &str, size: f64) -> Option<Point> {
         let (width, height) = frame(label, size);
-        let aside =
-            [(0.0, 0.0), (0.0, -1.1), (0.0, 1.1), (-2.0, 0.0), (2.0, 0.0), (0.0, -2.9), (0.0, 2.9), (0.0, -3.8)];
+        let aside = [
+            (0.0, 0.0),
+            (0.0, -1.1),
+            (0.0, 1.1),
+            (-2.0, 0.0),
+            (2.0, 0.0),
+            (3.4, 0.0),
+            (-3.4, 0.0),
+            (0.0, -2.9),
+            (0.0, 2.9),
+            (0.0, -3.8),
+        ];
         let places = aside
             .into_iter()
             .flat_map(|(x, y)| shares.iter().map(move |share| from.towards(to, *share).moved(x * height, y * height)));

@@ -3,6 +3,7 @@
 
 mod card;
 mod comparison;
+mod entry_key;
 mod layout;
 mod messages;
 mod rule_list;
@@ -58,7 +59,11 @@ pub fn draw(scene: &Scene<'_>) -> Group {
     messages.groups.extend(message.map(|(pill, _)| pill.into()));
 
     let layers = [links, clients, servers].into_iter().chain(meter).chain([messages]).chain(comparison);
-    layers.chain([canvas.rule_list()]).chain(canvas.trail()).for_each(|layer| root.add(layer));
+    layers
+        .chain(canvas.entry_key())
+        .chain([canvas.rule_list()])
+        .chain(canvas.trail())
+        .for_each(|layer| root.add(layer));
     root
 }
 

@@ -77,7 +77,8 @@ fn the_three_lessons_have_about_ten_messages_each_with_its_text_and_its_rule() {
             for (width, height, smallest_type) in SCREENS {
                 let drawing = Scene { size: (width, height), smallest_type, ..state.scene() }.draw(View::OneMessage);
                 let words = check::words(&drawing);
-                assert!(words.contains(&label) && !words.contains('…'), "{width} px, {label}: {words}");
+                let has_label = words.contains(&label) || subject == Subject::Recovery && words.contains(" 1:3");
+                assert!(has_label && !words.contains('…'), "{width} px, {label}: {words}");
             }
         }
         assert!((8..=12).contains(&messages.len()), "{subject:?}: {}", messages.len());
@@ -97,7 +98,7 @@ fn a_message_changes_nothing_before_it_has_arrived() {
     }
     (0..2).for_each(|_| state.act(Action::Frame(0.1, 8)));
     assert!(has_entry(&state));
-    assert_eq!(state.words().why, "The leader gives it the number 1:3, and proposes it to the others.");
+    assert_eq!(state.words().why, "The leader gives it the next number, and proposes it to the others.");
 }
 
 #[test]
@@ -160,6 +161,38 @@ fn exercises_ask_every_kind_of_question_and_end_as_planned() {
     }
     let all = "AcceptEpoch AckAfterDisk AdoptVote Commit KeepVote Sync(Diff) Sync(Snap) Sync(Trunc) Wait";
     assert_eq!(Vec::from_iter(asked).join(" "), all);
+}
+
+#[test]
+fn six_elections_in_a_row_are_decided_by_every_field_of_a_vote() {
+    for first in [1, 7, 13, 41] {
+        let mut reasons = BTreeSet::new();
+        for seed in first..first + 6 {
+            let mut state = State::after(Action::Exercise(Exercise { subject: Subject::Election, seed }));
+            while let Some(right) = next_decision(&mut state) {
+                state.act(Action::Decide(right));
+                let why = state.words().why;
+                let field = ["is later", "is newer", "is larger"].into_iter().find(|words| why.contains(words));
+                reasons.insert(format!("{right:?} {}", field.unwrap()));
+            }
+        }
+
+        for reason in
+            ["Adopt", "Keep"].map(|choice| ["later", "newer"].map(|field| format!("{choice}Vote is {field}"))).concat()
+        {
+            assert!(reasons.contains(&reason) && reasons.contains("AdoptVote is larger"), "{first}: {reasons:?}");
+        }
+    }
+}
+
+#[test]
+fn the_disks_with_the_write_can_be_counted_when_it_is_committed() {
+    let mut state = State::at_start_of("one-write", Lang::En);
+    while !state.words().why.contains("2 disks are a majority") {
+        next(&mut state);
+    }
+
+    assert_eq!(state.view.servers.iter().filter(|server| server.logged.counter() == 3).count(), 2);
 }
 
 #[test]
@@ -254,19 +287,6 @@ fn links_keep_the_exercise_the_view_and_the_place() {
 
     for wrong in ["#/turn/nothing", "#/turn/one-write?seed=x", "#/?you=12", "#/?you=x"] {
         assert!(State::at(wrong).notice.is_some(), "{wrong}");
-    }
-}
-
-#[test]
-fn an_election_asks_to_keep_a_vote_and_to_adopt_one() {
-    for seed in 1..=20 {
-        let mut state = State::after(Action::Exercise(Exercise { subject: Subject::Election, seed }));
-        let mut asked = Vec::new();
-        while let Some(right) = next_decision(&mut state) {
-            asked.push(right);
-            state.act(Action::Decide(right));
-        }
-        assert!(asked.contains(&Choice::KeepVote) && asked.contains(&Choice::AdoptVote), "{seed}: {asked:?}");
     }
 }
 
