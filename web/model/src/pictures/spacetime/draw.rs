@@ -30,7 +30,9 @@ impl Diagram {
 
         let mut moving = Group::new("moving", "").class_if(pick.is_some(), "has-pick").at(point(names - scrolled, 0.0));
         moving.add(self.background(texts, &visible));
-        self.lines.iter().for_each(|line| moving.add(message(texts, line, pick)));
+        // Each line is five elements of the page, so those outside the box would make a jump in time slow.
+        let in_box = self.lines.iter().filter(|line| line.from.0 <= visible.end && line.to.0 >= visible.start);
+        in_box.for_each(|line| moving.add(message(texts, line, pick)));
         // Texts come after all lines, so that no line crosses one.
         self.lines.iter().filter_map(|line| self.label(texts, line, &visible)).for_each(|label| moving.add(label));
         self.dots.iter().for_each(|dot| moving.add(event(texts, dot, need, pick)));
