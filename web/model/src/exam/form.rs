@@ -105,10 +105,25 @@ impl Form {
             Change::Type(server, field, text) => _ = self.typed.insert((server, field), text),
             Change::ToggleStopped(server) if self.stopped.contains(&server) => _ = self.stopped.remove(&server),
             Change::ToggleStopped(server) => _ = self.stopped.insert(server),
-            Change::Example => examples::fill(self),
+            Change::Example => self.fill_in_example(),
             Change::Ask => {}
         }
         self.keep_acceptors();
+    }
+
+    fn fill_in_example(&mut self) {
+        let (protocol, rows, stopped): (_, &[&[&str]], _) = match self.protocol {
+            Protocol::Raft { .. } => (self.protocol, &examples::RAFT, Some(7)),
+            Protocol::Paxos { .. } => (paxos(2), &examples::PAXOS, None),
+            _ => (self.protocol, &examples::ZOOKEEPER, Some(5)),
+        };
+        (self.protocol, self.servers) = (protocol, rows.len() as u32);
+        self.stopped = stopped.map(ServerId).into_iter().collect();
+
+        for (server, row) in self.ids().zip(rows) {
+            let keys: Vec<(ServerId, Field)> = self.fields(server).into_iter().map(|field| (server, field)).collect();
+            self.typed.extend(keys.into_iter().zip(row.iter().map(|text| (*text).to_owned())));
+        }
     }
 
     /// Acceptors come after the proposers. Their texts move with them.
