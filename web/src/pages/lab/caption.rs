@@ -108,7 +108,7 @@ pub fn Steps(StepsProps { scenario, is_playing }: &StepsProps) -> Html {
     html! {
         <div class="next-row">
             <span class="lesson-progress" data-testid="chapter">{ of(t, scenario) }</span>
-            if scenario.next_exercise.is_none() { { play_button(t, *is_playing, "round phone-play") } }
+            { play_button(t, *is_playing, "round phone-play") }
             if let Some(exercise) = scenario.next_exercise {
                 <Button class="your-turn" label={t.t(if scenario.is_exercise { Key::TurnAnother } else { Key::TurnTitle })} action={Action::Exercise(exercise)}/>
             } else if scenario.prepares_puzzle {
