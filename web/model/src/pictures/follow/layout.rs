@@ -4,12 +4,14 @@ use crate::geometry::{Area, Point, Taken};
 use crate::pictures::Scene;
 use crate::pictures::servers::arrangement::Room;
 use crate::pictures::servers::home;
+use zebu_core::sim::command::ClientId;
 use zebu_core::sim::view::Place;
 
 /// Width and height in type sizes: of a card with tree and disk, of one with only the role, and of a client with its words.
 const CARD: (f64, f64) = (11.0, 6.7);
 const SMALL_CARD: (f64, f64) = (5.6, 3.4);
 pub(super) const CLIENT: (f64, f64) = (6.4, 4.8);
+const CLIENT_DISC: (f64, f64) = (2.2, 2.2);
 
 /// The least gap between two large cards, in type sizes.
 const GAP: f64 = 1.6;
@@ -26,6 +28,8 @@ pub(super) struct Layout {
     pub side: Area,
     pub is_narrow: bool,
     pub has_large_cards: bool,
+    /// The others have room only for their letter.
+    pub clients_with_words: Vec<ClientId>,
     places: Vec<(Place, Area)>,
     /// From each client to its server.
     tethers: Vec<(Point, Point)>,
@@ -61,6 +65,7 @@ impl Layout {
             side,
             is_narrow,
             has_large_cards: card == CARD,
+            clients_with_words: Vec::new(),
             places: places.collect(),
             tethers: Vec::new(),
         };
@@ -79,12 +84,16 @@ impl Layout {
             clients.retain(|client| followed.contains(&Place::Client(client.id)));
         }
 
-        let (width, height) = (CLIENT.0 * self.size, CLIENT.1 * self.size);
         for client in clients.into_iter().take(MAX_CLIENTS) {
             let Some(card) = home(scene, client).and_then(|server| self.area(Place::Server(server))) else { continue };
             // Far enough from its server for a message between them, and not on a link.
-            let places = self.around(card, (width, height), &[7.5, 5.0, 2.5, 0.4]);
-            let Some(area) = taken.take(self.off_links_first(card, places)) else { continue };
+            let mut take = |(width, height): (f64, f64)| {
+                let places = self.around(card, (width * self.size, height * self.size), &[7.5, 5.0, 2.5, 0.4]);
+                taken.take(self.off_links_first(card, places))
+            };
+            let with_words = take(CLIENT);
+            let Some(area) = with_words.or_else(|| take(CLIENT_DISC)) else { continue };
+            self.clients_with_words.extend(with_words.map(|_| client.id));
 
             // Its words are on the side that is turned away from its server.
             let y = if area.bottom < card.top { area.bottom - self.size * 1.1 } else { area.top + self.size * 1.1 };

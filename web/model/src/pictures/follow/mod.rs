@@ -135,6 +135,9 @@ impl<'a> Canvas<'a> {
         let mut group =
             Group::new(client.id, "client").at(at).button(label, Action::Menu(Some(Target::Client(client.id))));
         group.add(parts::client(client, size));
+        if !self.layout.clients_with_words.contains(&client.id) {
+            return Some(group);
+        }
         let card = self.layout.area(Place::Server(home(self.scene, client)?))?;
         let first = if at.y + size * 1.1 < card.top { -3.0 } else { 1.8 };
         for (row, (line, class)) in [(request, ""), (result, class)].into_iter().enumerate() {

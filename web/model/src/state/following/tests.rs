@@ -164,6 +164,17 @@ fn exercises_ask_every_kind_of_question_and_end_as_planned() {
 }
 
 #[test]
+fn a_phone_has_room_for_the_client_of_five_servers() {
+    for seed in [2, 4, 6, 8] {
+        let mut state = State::after(Action::Exercise(Exercise { subject: Subject::Write, seed }));
+        next(&mut state);
+
+        let drawing = Scene { size: (390.0, 459.0), smallest_type: 12.0, ..state.scene() }.draw(View::OneMessage);
+        assert!(check::words(&drawing).split('|').any(|word| word == "A"), "{seed}");
+    }
+}
+
+#[test]
 fn six_elections_in_a_row_are_decided_by_every_field_of_a_vote() {
     for first in [1, 7, 13, 41] {
         let mut reasons = BTreeSet::new();
