@@ -69,7 +69,8 @@ test('the log of a dead server stays, and votes for it no longer count', async (
   await settle(lab);
   const dead = (await lab.servers())[leader.id - 1];
   assert.deepEqual([dead.state, dead.logged, dead.committed], ['down', before.logged, before.committed]);
-  assert.equal(await lab.page.locator(`.stage-box [data-key="server-${leader.id}"] .is-committed`).count(), 2, 'its transactions are still shown as committed');
+  const kept = lab.page.locator(`.stage-box [data-key="server-${leader.id}"] .is-committed`);
+  assert.match(await kept.textContent(), /1:2 \/a=1 · committed/, 'its write is still shown as committed');
   await lab.view('votes');
   const old = lab.page.locator('.diagram .alarm-text', { hasText: `old vote for ${leader.id}` });
   for (let i = 0; i < 60 && !(await old.count()); i += 1) await lab.press('Step');
