@@ -29,6 +29,9 @@ pub struct Lock {
     /// The numbers of all that hold it, and of all that wait.
     pub holding: usize,
     pub waiting: usize,
+    /// The names only look like those of a lock, or are of several recipes. All contenders are listed as waiting then.
+    #[serde(default)]
+    pub is_uncertain: bool,
 }
 
 /// A client that has a lock or waits for it.
@@ -51,24 +54,40 @@ pub enum Wish {
     Exclusive,
     Shared,
     Leadership,
-    /// One of the leases of Curator's semaphore.
+    /// One of the leases of a semaphore.
     Lease,
 }
 
-/// How the names end before their counters: kazoo's, then Curator's.
-const ENDINGS: [(&str, Wish); 7] = [
-    ("__lock__", Wish::Exclusive),
-    ("__rlock__", Wish::Shared),
-    ("lock-", Wish::Exclusive),
-    ("__WRIT__", Wish::Exclusive),
-    ("__READ__", Wish::Shared),
-    ("latch-", Wish::Leadership),
-    ("lease-", Wish::Lease),
-];
+/// Code that makes such znodes. Each ignores the znodes of the others, or sorts them wrongly.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Recipe {
+    Kazoo,
+    CuratorMutex,
+    CuratorReadWrite,
+    CuratorLatch,
+    CuratorSemaphore,
+    Zebu,
+}
 
-/// How the names of Zebu's own recipes begin.
-const BEGINNINGS: [(&str, Wish); 3] =
-    [("lock-", Wish::Exclusive), ("write-", Wish::Exclusive), ("read-", Wish::Shared)];
+/// The names before their counters, in which `x` stands for a hex digit.
+const NAMES: [(&str, &str, Recipe, Wish); 10] = [
+    (KAZOO_ID, "__lock__", Recipe::Kazoo, Wish::Exclusive),
+    (KAZOO_ID, "__rlock__", Recipe::Kazoo, Wish::Shared),
+    (CURATOR_ID, "lock-", Recipe::CuratorMutex, Wish::Exclusive),
+    (CURATOR_ID, "__WRIT__", Recipe::CuratorReadWrite, Wish::Exclusive),
+    (CURATOR_ID, "__READ__", Recipe::CuratorReadWrite, Wish::Shared),
+    (CURATOR_ID, "latch-", Recipe::CuratorLatch, Wish::Leadership),
+    (CURATOR_ID, "lease-", Recipe::CuratorSemaphore, Wish::Lease),
+    ("lock-", ZEBU_ID, Recipe::Zebu, Wish::Exclusive),
+    ("write-", ZEBU_ID, Recipe::Zebu, Wish::Exclusive),
+    ("read-", ZEBU_ID, Recipe::Zebu, Wish::Shared),
+];
+const KAZOO_ID: &str = "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx";
+const CURATOR_ID: &str = "_c_xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx-";
+const ZEBU_ID: &str = "xxxxxxxxxxxxxxxx-";
+
+/// What kazoo's semaphore appends to its path for its inner lock.
+const KAZOO_INNER_LOCK: &str = "-__lock__";
 
 /// A znode of a contender.
 struct Entry<'a> {
@@ -77,6 +96,8 @@ struct Entry<'a> {
     path: &'a str,
     session: SessionId,
     wish: Wish,
+    /// `None` if the name only has a word of a recipe.
+    recipe: Option<Recipe>,
 }
 
 impl<'a> Entry<'a> {
@@ -85,21 +106,34 @@ impl<'a> Entry<'a> {
         let counter = sequence(name)?;
         let stem = name.get(..name.len() - 10)?;
 
+        let exact = NAMES.iter().find(|(start, end, ..)| fits(stem, start.chars().chain(end.chars())));
         // `block-0000000001` is no lock.
-        let ends_with = |end: &str| {
-            let before = stem.strip_suffix(end);
-            before.is_some_and(|before| end.starts_with('_') || !before.ends_with(char::is_alphanumeric))
+        let mut words = stem.split(|letter: char| !letter.is_alphanumeric());
+        let (recipe, wish) = match exact {
+            Some((_, _, recipe, wish)) => (Some(*recipe), *wish),
+            None if words.any(|word| matches!(word, "lock" | "rlock" | "latch" | "lease")) => (None, Wish::Exclusive),
+            None => return None,
         };
-        let ending = ENDINGS.iter().find(|(end, _)| ends_with(end));
-        let (_, wish) = ending.or_else(|| BEGINNINGS.iter().find(|(start, _)| stem.starts_with(start)))?;
-        Some(Entry { parent: path::key(parent), counter, path, session, wish: *wish })
+        Some(Entry { parent: path::key(parent), counter, path, session, wish, recipe })
     }
+}
+
+fn fits(name: &str, pattern: impl Iterator<Item = char>) -> bool {
+    let mut letters = name.chars();
+    let is_like = |wanted, letter: char| if wanted == 'x' { letter.is_ascii_hexdigit() } else { letter == wanted };
+    { pattern }.all(|wanted| letters.next().is_some_and(|letter| is_like(wanted, letter))) && letters.next().is_none()
 }
 
 /// The locks among these ephemeral znodes, in the order of their paths, with all contenders. The siblings of each znode
 /// must be complete from the lowest counter on.
 pub fn find<'a>(ephemerals: impl Iterator<Item = (SessionId, &'a str)>) -> Vec<Lock> {
-    let mut entries: Vec<Entry<'a>> = ephemerals.filter_map(Entry::new).collect();
+    let (mut entries, mut leases) = (Vec::new(), Vec::new());
+    for (session, path) in ephemerals {
+        entries.extend(Entry::new((session, path)));
+        if let Some((parent, _)) = path::split(path).filter(|(_, name)| fits(name, KAZOO_ID.chars())) {
+            leases.push(Entry { parent, counter: 0, path, session, wish: Wish::Lease, recipe: Some(Recipe::Kazoo) });
+        }
+    }
     // Curator gives the read lock of a writer the counter of its write lock.
     order::sort_by_key(&mut entries, |entry| (entry.parent, entry.counter, entry.wish == Wish::Shared));
 
@@ -110,12 +144,20 @@ pub fn find<'a>(ephemerals: impl Iterator<Item = (SessionId, &'a str)>) -> Vec<L
     let sibling = |parent: &str, own: &str, other: &str| {
         parent.strip_suffix(own).map(|semaphore| below(&format!("{semaphore}{other}"))).unwrap_or_default()
     };
+    let has_leases = |parent| sibling(parent, "/locks", "/leases").iter().any(|entry| entry.wish == Wish::Lease);
 
     let queues = entries.chunk_by(|one, next| one.parent == next.parent);
-    let locks = queues.filter_map(|queue| match queue.first()? {
-        Entry { parent, wish: Wish::Lease, .. } => Some(semaphore(parent, queue, sibling(parent, "/leases", "/locks"))),
-        Entry { parent, .. } if !sibling(parent, "/locks", "/leases").is_empty() => None,
-        Entry { parent, .. } => Some(lock(parent, in_queue(queue))),
+    let locks = queues.filter_map(|queue| {
+        let &Entry { parent, recipe, .. } = queue.first()?;
+        Some(match recipe.filter(|_| queue.iter().all(|entry| entry.recipe == recipe)) {
+            None => {
+                Lock { is_uncertain: true, ..lock(parent, queue.iter().map(|one| contender(one, false)).collect()) }
+            }
+            Some(Recipe::CuratorSemaphore) => curator_semaphore(parent, queue, sibling(parent, "/leases", "/locks")),
+            Some(Recipe::CuratorMutex) if has_leases(parent) => return None,
+            Some(Recipe::Kazoo) if parent.ends_with(KAZOO_INNER_LOCK) => kazoo_semaphore(parent, &leases, queue),
+            Some(_) => lock(parent, in_queue(queue)),
+        })
     });
     locks.collect()
 }
@@ -155,7 +197,7 @@ fn in_queue(queue: &[Entry<'_>]) -> Vec<Contender> {
 }
 
 /// A client takes the inner lock, creates its lease, and keeps that lock until the lease is granted.
-fn semaphore(parent: &str, leases: &[Entry<'_>], inner: &[Entry<'_>]) -> Lock {
+fn curator_semaphore(parent: &str, leases: &[Entry<'_>], inner: &[Entry<'_>]) -> Lock {
     let newest = leases.len() - 1;
     let has_lease = inner.first().is_some_and(|first| first.session == leases[newest].session);
     let newest_waits = newest > 0 && has_lease;
@@ -166,57 +208,86 @@ fn semaphore(parent: &str, leases: &[Entry<'_>], inner: &[Entry<'_>]) -> Lock {
     lock(parent.strip_suffix("/leases").unwrap_or(parent), leasing.chain(queuing).collect())
 }
 
+/// A client keeps the inner lock while it waits, and creates its lease only when one is free.
+fn kazoo_semaphore(inner_path: &str, all_leases: &[Entry<'_>], inner: &[Entry<'_>]) -> Lock {
+    let path = inner_path.strip_suffix(KAZOO_INNER_LOCK).unwrap_or(inner_path);
+    let leasing = all_leases.iter().filter(|lease| lease.parent == path).map(|lease| contender(lease, true));
+    let queuing = inner.iter().map(|entry| Contender { wish: Wish::Lease, ..contender(entry, false) });
+    lock(path, leasing.chain(queuing).collect())
+}
+
 fn contender(entry: &Entry<'_>, holds: bool) -> Contender {
     Contender { path: entry.path.into(), client: entry.session.into(), wish: entry.wish, holds, name: None }
 }
 
 fn lock(path: &str, contenders: Vec<Contender>) -> Lock {
     let holding = contenders.iter().filter(|contender| contender.holds).count();
-    Lock { path: path::key(path).into(), holding, waiting: contenders.len() - holding, contenders }
+    Lock { path: path::key(path).into(), holding, waiting: contenders.len() - holding, contenders, is_uncertain: false }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Each znode is `SESSION PATH COUNTER`. The result has `+` for a session that holds, and `-` for one that waits.
+    /// Each znode is `SESSION PATH COUNTER`, in which K, C and Z stand for the ids of kazoo, Curator and Zebu. The result
+    /// has `+` for a session that holds, `-` for one that waits, and `?` if that is uncertain.
     fn summary(znodes: &[&str]) -> Vec<String> {
         let parsed = znodes.iter().map(|znode| {
             let words: Vec<&str> = znode.split(' ').collect();
-            (SessionId(words[0].parse().unwrap()), format!("{}{:0>10}", words[1], words[2]))
+            let path = words[1].replace('K', KAZOO_ID).replace('C', CURATOR_ID).replace('Z', ZEBU_ID);
+            let counter = words.get(2).map(|counter| format!("{counter:0>10}")).unwrap_or_default();
+            (SessionId(words[0].parse().unwrap()), path.replace('x', words[0]) + &counter)
         });
         let parsed: Vec<_> = parsed.collect();
 
+        let signs = |lock: &Lock| {
+            let sign = |one: &Contender| {
+                if lock.is_uncertain {
+                    '?'
+                } else if one.holds {
+                    '+'
+                } else {
+                    '-'
+                }
+            };
+            lock.contenders.iter().map(|one| format!(" {}{}", sign(one), one.client.session.0)).collect::<String>()
+        };
         let locks = find(parsed.iter().map(|(session, path)| (*session, path.as_str())));
-        let sign = |one: &Contender| format!(" {}{}", if one.holds { '+' } else { '-' }, one.client.session.0);
-        locks.iter().map(|lock| lock.path.clone() + &lock.contenders.iter().map(sign).collect::<String>()).collect()
+        locks.iter().map(|lock| lock.path.clone() + &signs(lock)).collect()
     }
 
     #[test]
     fn the_lowest_counter_holds_whatever_the_names_begin_with() {
-        let znodes = ["1 /k/ff__lock__ 2", "2 /k/00__lock__ 9", "3 /c/_c_9-lock- 5", "4 /c/_c_1-lock- 6"];
-        assert_eq!(summary(&znodes), ["/c +3 -4", "/k +1 -2"]);
-        assert_eq!(summary(&["1 /_c_b-latch- 1", "2 /_c_a-latch- 2"]), ["/ +1 -2"]);
+        let znodes = ["2 /k/K__lock__ 2", "1 /k/K__lock__ 9", "4 /c/Clock- 5", "3 /c/Clock- 6", "5 /z/lock-Z 1"];
+        assert_eq!(summary(&znodes), ["/c +4 -3", "/k +2 -1", "/z +5"]);
+        assert_eq!(summary(&["2 /Clatch- 1", "1 /Clatch- 2"]), ["/ +2 -1"]);
     }
 
     #[test]
     fn readers_share_a_lock_until_a_writer_waits() {
-        let kazoo = ["1 /l/a__rlock__ 1", "2 /l/b__rlock__ 2", "3 /l/c__lock__ 3", "4 /l/d__rlock__ 4"];
+        let kazoo = ["1 /l/K__rlock__ 1", "2 /l/K__rlock__ 2", "3 /l/K__lock__ 3", "4 /l/K__rlock__ 4"];
         assert_eq!(summary(&kazoo), ["/l +1 +2 -3 -4"]);
-        let curator = ["1 /l/_c_a-__READ__ 1", "1 /l/_c_b-__WRIT__ 1", "2 /l/_c_c-__READ__ 2"];
-        assert_eq!(summary(&curator), ["/l +1 +1 -2"]);
+        assert_eq!(summary(&["1 /l/C__READ__ 1", "1 /l/C__WRIT__ 1", "2 /l/C__READ__ 2"]), ["/l +1 +1 -2"]);
     }
 
     #[test]
     fn the_holder_of_a_semaphores_inner_lock_waits() {
-        let leases = ["1 /s/leases/_c_a-lease- 0", "2 /s/leases/_c_b-lease- 1"];
+        let leases = ["1 /s/leases/Clease- 0", "2 /s/leases/Clease- 1"];
         assert_eq!(summary(&leases), ["/s +1 +2"]);
-        let inner = ["2 /s/locks/_c_c-lock- 1", "3 /s/locks/_c_d-lock- 2"];
-        assert_eq!(summary(&[leases, inner].concat()), ["/s +1 -2 -3"]);
+        assert_eq!(summary(&[leases, ["2 /s/locks/Clock- 1", "3 /s/locks/Clock- 2"]].concat()), ["/s +1 -2 -3"]);
+
+        let kazoo = ["1 /pool/K", "4 /other/K", "2 /pool-__lock__/K__lock__ 1", "3 /pool-__lock__/K__lock__ 2"];
+        assert_eq!([summary(&kazoo), summary(&kazoo[2..])].concat(), ["/pool +1 -2 -3", "/pool -2 -3"]);
+    }
+
+    #[test]
+    fn nobody_holds_a_lock_of_unknown_or_mixed_recipes() {
+        assert_eq!(summary(&["1 /own/lock- 1", "2 /own/lock- 2"]), ["/own ?1 ?2"]);
+        assert_eq!(summary(&["1 /l/K__lock__ 1", "2 /l/Clock- 2"]), ["/l ?1 ?2"]);
     }
 
     #[test]
     fn other_sequential_znodes_are_no_locks() {
-        assert_eq!(summary(&["1 /q/block- 1", "1 /members/host- 2", "1 /release- 3"]), [""; 0]);
+        assert_eq!(summary(&["1 /q/block- 1", "1 /members/host- 2", "1 /release- 3", "1 /jobs/read- 4"]), [""; 0]);
     }
 }

@@ -79,20 +79,23 @@ fn queues(t: &Texts, all: &Locks) -> Vec<Html> {
 }
 
 fn queue(t: &Texts, lock: &Lock) -> Html {
-    let mut places: Vec<Html> = lock.contenders.iter().map(|one| contender(t, one)).collect();
+    let mut places: Vec<Html> = lock.contenders.iter().map(|one| contender(t, one, lock.is_uncertain)).collect();
     let hidden = (lock.holding + lock.waiting).saturating_sub(places.len());
     places.extend((hidden > 0).then(|| html! { <li class="is-more">{ format!("+{hidden}") }</li> }));
+    let about =
+        t.fill(if lock.is_uncertain { Key::AppsLockUncertain } else { Key::AppsLockWaiting }, &[("n", &lock.waiting)]);
 
     html! {
         <div class="lock" key={lock.path.clone()} data-lock={lock.path.clone()}>
-            <p>{ path_button(&lock.path) }<span class="quiet">{ t.fill(Key::AppsLockWaiting, &[("n", &lock.waiting)]) }</span></p>
+            <p>{ path_button(&lock.path) }<span class="quiet">{ about }</span></p>
             { list("lock-queue", places) }
         </div>
     }
 }
 
-fn contender(t: &Texts, contender: &Contender) -> Html {
+fn contender(t: &Texts, contender: &Contender, is_uncertain: bool) -> Html {
     let state = t.t(match (contender.wish, contender.holds) {
+        _ if is_uncertain => Key::AppsUncertain,
         (Wish::Exclusive, true) => Key::AppsHolds,
         (Wish::Shared, true) => Key::AppsHoldsShared,
         (Wish::Leadership, true) => Key::AppsLeads,
