@@ -10,9 +10,10 @@
 //! names of the AdminServer's answers are public, so don't change them.
 
 pub mod applications;
+pub mod checkup;
 pub mod client;
+pub mod health;
 pub mod incidents;
 pub mod locks;
-pub mod stopping;
 pub mod unknown;
 pub mod znodes;

@@ -107,12 +107,6 @@ impl Admin {
             version: ServerStatus::short_version(&answer.version),
         })
     }
-
-    /// The number of sessions in the ensemble, if the server tells it.
-    pub async fn sessions(&self, limit: Duration) -> Option<u64> {
-        let monitor: serde_json::Value = self.ask("monitor", limit).await.ok()?;
-        monitor["global_sessions"].as_u64()
-    }
 }
 
 #[derive(Deserialize)]

@@ -6,13 +6,17 @@ use super::{Options, four_letter_word, start};
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
+use std::str::FromStr;
 use std::time::Duration;
 use tokio::time::timeout;
 use zebu_core::client::HostPort;
 use zebu_core::config::{Ensemble, Member, MemberKind};
 use zebu_core::id::{ServerId, SessionId};
+use zebu_core::sim::deployment::Timeouts;
 use zebu_core::tree::path;
 use zebu_core::wire::client::{Request, Response};
+use zebu_live::checkup;
+use zebu_live::checkup::Checkup;
 use zebu_server::tls::ClientTls;
 
 /// Who a server is.
@@ -23,7 +27,13 @@ pub struct Identity {
     pub members: Option<Ensemble>,
     /// Its client port, if it was asked at another one.
     pub client_port: Option<u16>,
+    /// Its timeouts, if it tells them.
+    pub timeouts: Option<Timeouts>,
+    pub is_standalone: bool,
 }
+
+/// The id of a standalone server in its sessions and its event stream, unless it has a `server.N` line. `conf` says 0.
+const STANDALONE: ServerId = ServerId(1);
 
 /// Why a client port doesn't tell who it is.
 #[derive(Debug, thiserror::Error)]
@@ -44,15 +54,24 @@ impl Identity {
         options: Options,
         limit: Duration,
     ) -> Result<Identity, IdentityError> {
-        match ServerStatus::ask_briefly(address.clone(), options.tls.clone(), limit).await {
-            Ok(_) | Err(StatusError::NotAllowed) => {}
+        let tls = options.tls.clone();
+        let is_zebu = match ServerStatus::ask_briefly(address.clone(), tls.clone(), limit).await {
+            Ok(status) => status.is_zebu(),
+            Err(StatusError::NotAllowed) => false,
             Err(error) => return Err(IdentityError::Status(error)),
+        };
+
+        let identity = match Identity::by_conf(address, tls.clone(), limit).await {
+            Some(identity) => identity,
+            None => Identity::by_session(address, options, limit).await.ok_or(IdentityError::Hidden)?,
+        };
+        if !(identity.is_standalone && is_zebu) {
+            return Ok(identity);
         }
 
-        match Identity::by_conf(address, options.tls.clone(), limit).await {
-            Some(identity) => Ok(identity),
-            None => Identity::by_session(address, options, limit).await.ok_or(IdentityError::Hidden),
-        }
+        let answer = timeout(limit, four_letter_word(address.clone(), tls, checkup::WORD)).await;
+        let checkup = answer.ok().and_then(|text| serde_json::from_str(&text.ok()?).ok());
+        Ok(identity.with_id_of(checkup, address))
     }
 
     /// Asks a client port with `conf` only.
@@ -61,13 +80,19 @@ impl Identity {
         Identity::of_conf(&conf, address)
     }
 
-    fn of_conf(conf: &str, address: &HostPort) -> Option<Identity> {
-        let id = ServerId(conf.lines().find_map(|line| line.strip_prefix("serverId=")?.trim().parse().ok())?);
-        let members = match conf.split_once("membership:") {
-            Some((_, lines)) => Ensemble::parse(lines).ok(),
-            None => Some(alone(id, address)),
+    pub(super) fn of_conf(conf: &str, address: &HostPort) -> Option<Identity> {
+        let id = ServerId(setting(conf, "serverId")?);
+        let (id, members) = match conf.split_once("membership:") {
+            Some((_, lines)) => (id, Ensemble::parse(lines).ok()),
+            None => (STANDALONE, Some(alone(STANDALONE, address))),
         };
-        Some(Identity { id, members, client_port: None })
+        Some(Identity {
+            id,
+            members,
+            client_port: None,
+            timeouts: timeouts_in(conf),
+            is_standalone: !conf.contains("membership:"),
+        })
     }
 
     async fn by_session(address: &HostPort, options: Options, limit: Duration) -> Option<Identity> {
@@ -82,19 +107,21 @@ impl Identity {
 
     /// The first byte of a session id is the last byte of its server's id.
     fn of_session(session: SessionId, config: &str, address: &HostPort) -> Option<Identity> {
-        let byte = i64::from(session.0.to_be_bytes()[0]);
-        if config.trim().is_empty() {
-            return Some(Identity {
-                id: ServerId(byte),
-                members: Some(alone(ServerId(byte), address)),
-                client_port: None,
-            });
-        }
-
-        let members = Ensemble::parse(config).ok()?;
-        let ids: Vec<ServerId> = members.members().map(|(id, _)| id).filter(|id| id.0 & 0xff == byte).collect();
-        let [id] = ids[..] else { return None };
-        Some(Identity { id, members: Some(members), client_port: None })
+        let (id, members) = if config.trim().is_empty() {
+            (STANDALONE, alone(STANDALONE, address))
+        } else {
+            let (byte, members) = (i64::from(session.0.to_be_bytes()[0]), Ensemble::parse(config).ok()?);
+            let ids: Vec<ServerId> = members.members().map(|(id, _)| id).filter(|id| id.0 & 0xff == byte).collect();
+            let [id] = ids[..] else { return None };
+            (id, members)
+        };
+        Some(Identity {
+            id,
+            members: Some(members),
+            client_port: None,
+            timeouts: None,
+            is_standalone: config.trim().is_empty(),
+        })
     }
 
     /// Asks an AdminServer. These commands need no login.
@@ -112,13 +139,43 @@ impl Identity {
         // Versions before 3.6 have neither command.
         let view: Value = admin.ask("voting_view", limit).await.unwrap_or_default();
         let file: Value = admin.ask("initial_configuration", limit).await.unwrap_or_default();
-        let members = match view["current_config"].as_object() {
-            Some(voters) if voters.is_empty() => Some(alone(id, &admin.address)),
-            Some(voters) => members_of(voters, file["initial_configuration"].as_str().unwrap_or_default()),
-            None => None,
+        let file = file["initial_configuration"].as_str().unwrap_or_default();
+        let (id, members) = match view["current_config"].as_object() {
+            Some(voters) if voters.is_empty() => (STANDALONE, Some(alone(STANDALONE, &admin.address))),
+            Some(voters) => (id, members_of(voters, file)),
+            None => (id, None),
         };
-        Ok(Identity { id, members, client_port: client_port.try_into().ok().filter(|port| *port > 0) })
+        let client_port = client_port.try_into().ok().filter(|port| *port > 0);
+        let is_standalone = view["current_config"].as_object().is_some_and(|voters| voters.is_empty());
+        let identity = Identity { id, members, client_port, timeouts: timeouts_in(file), is_standalone };
+        if !is_standalone {
+            return Ok(identity);
+        }
+        Ok(identity.with_id_of(admin.ask(checkup::COMMAND, limit).await.ok(), &admin.address))
     }
+
+    /// Only a checkup has the id of a standalone server.
+    fn with_id_of(self, checkup: Option<Checkup>, address: &HostPort) -> Identity {
+        let id = checkup.map_or(self.id, |checkup| checkup.server);
+        Identity { id, members: Some(alone(id, address)), ..self }
+    }
+}
+
+fn setting<T: FromStr>(text: &str, key: &str) -> Option<T> {
+    text.lines().rev().find_map(|line| line.trim().strip_prefix(key)?.trim().strip_prefix('=')?.trim().parse().ok())
+}
+
+/// The timeouts in the answer to `conf`, or in a configuration file. A standalone server has no limits for followers.
+fn timeouts_in(text: &str) -> Option<Timeouts> {
+    let mut timeouts = Timeouts::default();
+    timeouts.tick_ms = setting(text, "tickTime")?;
+    timeouts.init_limit = setting(text, "initLimit").unwrap_or(timeouts.init_limit);
+    timeouts.sync_limit = setting(text, "syncLimit").unwrap_or(timeouts.sync_limit);
+
+    let (min, max) = timeouts.session_limits_ms();
+    timeouts.min_session_ms = setting(text, "minSessionTimeout").filter(|ms| *ms != min);
+    timeouts.max_session_ms = setting(text, "maxSessionTimeout").filter(|ms| *ms != max);
+    Some(timeouts)
 }
 
 /// The current voters, with the observers, groups and weights of the configuration file.
@@ -193,6 +250,13 @@ mod tests {
         assert_eq!(conf.as_ref().map(|identity| identity.id), Some(ServerId(278)));
         assert_eq!(Identity::of_session(SessionId(22 << 56 | 5), LINES, &address()), conf);
         assert_eq!(Identity::of_conf("conf is not executed because it is not in the whitelist.", &address()), None);
+    }
+
+    #[test]
+    fn a_standalone_server_has_one_id_whoever_is_asked() {
+        let conf = Identity::of_conf("tickTime=500\nmaxSessionTimeout=60000\nserverId=0\n", &address()).unwrap();
+        assert_eq!([conf.id, Identity::of_session(SessionId(5), "", &address()).unwrap().id], [ServerId(1); 2]);
+        assert_eq!(conf.timeouts.map(|timeouts| timeouts.session_limits_ms()), Some((1000, 60_000)));
     }
 
     #[test]

@@ -8,7 +8,9 @@
 
 pub mod admin;
 pub mod auth_file;
+pub mod contact;
 mod dial;
+pub mod examination;
 mod handle;
 pub mod http;
 pub mod identity;

@@ -77,6 +77,11 @@ impl ServerStatus {
         mntr.lines().find_map(|line| line.strip_prefix("zk_global_sessions")?.trim().parse().ok())
     }
 
+    /// Whether the program is any version of Zebu.
+    pub fn is_zebu(&self) -> bool {
+        self.version.contains("zebu")
+    }
+
     /// How many transactions it has yet to apply. Unknown between two epochs.
     pub fn lag(&self, leader: Zxid) -> Option<u32> {
         // The servers are not asked at the same instant, so a follower can seem to be ahead.

@@ -96,6 +96,7 @@ async fn answer(live: Live, is_local: bool, request: Request) -> Result<Bytes, (
             let answer = questions.answer(path.trim_start_matches("/live/"), &query).await;
             answer.map_err(|invalid| (StatusCode::BAD_REQUEST, invalid.to_string()))?.ok_or_else(not_found)
         }
+        (&Method::POST, "/live/probe", Live::Servers { questions, .. }) => Ok(questions.probe().await),
         (&Method::POST, "/live/command", Live::Servers { orders: Some(orders), .. }) if is_local => {
             let invalid = |why: String| (StatusCode::BAD_REQUEST, format!("invalid command: {why}"));
             let body =

@@ -45,7 +45,7 @@ impl App {
         html! {
             <footer class={classes!("foot", is_detailed.then_some("is-detailed"))}>
                 { self.picture_bar() }
-                { kept(self.parts.show(Part::Foot, || self.playback())) }
+                if state.has_player() { { kept(self.parts.show(Part::Foot, || self.playback())) } }
                 if let Some(referee) = state.referee() {
                     { time_buttons(state, referee) }
                 } else if let Some(scenario) = scenario {
@@ -62,7 +62,7 @@ impl App {
         html! {
             <div class="picture-bar">
                 <ViewSwitch shown={state.view_options.view} protocol={state.spec().protocol}
-                    has_seat={state.has_seat() || state.view_options.view == View::Seat} can_follow={state.can_follow()}/>
+                    has_seat={state.has_seat() || state.view_options.view == View::Seat} can_follow={state.can_follow()} has_events={state.has_events()}/>
                 if state.is_following() && !state.places_to_take().is_empty() {
                     <PlaceList servers={state.places_to_take()} you={state.you()}/>
                 } else if state.can_follow() && !state.is_following() && state.scenario().is_none() {
@@ -71,7 +71,7 @@ impl App {
                 if state.stage_mode {
                     { self.classroom_buttons() }
                     <Button class="ghost notes-button" label={t.t(Key::ClassroomNotes)} action={Action::Notes}/>
-                } else if !state.is_embedded {
+                } else if !state.is_embedded && !state.view_options.view.is_page() {
                     <Button class="ghost" label={t.t(Key::LegendButton)} action={Action::View(ViewAction::Legend)}
                         pressed={state.view_options.legend} title={format!("{} (l)", t.t(Key::LegendButton))}/>
                     if state.scenario().is_some() {

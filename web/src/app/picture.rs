@@ -1,6 +1,7 @@
 //! The picture in the middle of the page, and what opens on top of it.
 
 use super::App;
+use crate::browser;
 use crate::pages::lab::faults::timed;
 use crate::pages::lab::stage::Stage;
 use crate::pages::lab::stage::lasso::Lasso;
@@ -64,6 +65,7 @@ impl App {
                 let read = s.znode_details().map(|answer| live::znode::view(&s.texts, &answer));
                 tree::view(s, glides, read, live::znode::problem(s))
             }
+            View::Health => live::health::view(s, &self.send),
             View::Applications => live::applications::view(s),
             View::Incidents => live::incidents::view(s),
             View::SpaceTime if s.view.servers.iter().any(|server| knowledge::has_details(s.mirror(), server.id)) => {
@@ -102,21 +104,17 @@ impl App {
             <Menu {target} {at} size={s.size} view={s.view.clone()} active_faults={s.time.active_faults.clone()}
                 subject={subject(&scene)} home={client.and_then(|client| home(&scene, client))} free_client={s.free_client()}
                 site={timed::site(s, target)} timed_faults={timed::menu(s, target)}
-                puzzle_moves={puzzle::controls::menu(s, target)} real={self.real_menu(target)}/>
+                puzzle_moves={puzzle::controls::menu(s, target)}/>
         }
-    }
-
-    /// The menu of a real server begins with whether it can be stopped.
-    fn real_menu(&self, target: Target) -> Html {
-        let s = &self.state;
-        let (Target::Server(id), Some(mirror)) = (target, s.mirror()) else { return Html::default() };
-        live::server::can_stop(s, mirror, id)
     }
 
     fn place_of(&self, target: Target) -> Option<Point> {
         let middle = |from, to| self.stage.layout.ends(from, to).map(|(from, to)| from.towards(to, 0.5));
         match target {
             Target::Server(id) if self.state.view_options.view == View::SpaceTime => self.diagram().name_of(id),
+            Target::Server(id) if self.state.view_options.view == View::Health => {
+                browser::middle_in(&format!(".health-cards [data-key='{id}']"), ".stage-box").map(|(x, y)| point(x, y))
+            }
             Target::Server(_) | Target::Client(_) | Target::Site(_) => {
                 self.shown_drawing().place_of(&Action::Menu(Some(target)))
             }
@@ -145,15 +143,15 @@ impl App {
             let around = |selector| event.target_dyn_into::<Element>()?.closest(selector).ok()?;
             let message =
                 around("[data-message]").and_then(|message| message.get_attribute("data-message")?.parse().ok());
+            let is_on_nothing =
+                || around(".drawing, .stage-surface, .health").is_some() && around(".health .server").is_none();
             match message.filter(|_| is_simulated) {
                 Some(id) => {
                     event.prevent_default();
                     send.emit(Action::Pause);
                     send.emit(Action::Menu(Some(Target::Message(id))));
                 }
-                None if is_open && !is_right_click && around(".drawing, .stage-surface").is_some() => {
-                    send.emit(Action::Menu(None))
-                }
+                None if is_open && !is_right_click && is_on_nothing() => send.emit(Action::Menu(None)),
                 None => {}
             }
         })

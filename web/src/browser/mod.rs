@@ -292,3 +292,11 @@ pub fn remove_loading() {
 pub fn log_error(why: &wasm_bindgen::JsValue) {
     web_sys::console::warn_1(why);
 }
+
+/// The middle of an element, measured from the corner of another one.
+pub fn middle_in(inner: &str, outer: &str) -> Option<(f64, f64)> {
+    let document = web_sys::window()?.document()?;
+    let area = |selector| Some(document.query_selector(selector).ok()??.get_bounding_client_rect());
+    let (inner, outer) = (area(inner)?, area(outer)?);
+    Some((inner.left() + inner.width() / 2.0 - outer.left(), inner.top() + inner.height() / 2.0 - outer.top()))
+}

@@ -2,23 +2,11 @@
 //! missing.
 
 use super::journal::MAX_SESSIONS;
-use super::{AFTERMATH_MS, Entry, Event, Incident, Kind, Writes};
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use super::{AFTERMATH_MS, CAUSE_MS, Entry, Event, Incident, Kind, PAUSE_MS, TOGETHER_MS, Writes};
+use std::collections::{BTreeMap, BTreeSet};
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 
-/// Servers that lose their leader within this time lose it for the same reason.
-const TOGETHER_MS: i64 = 2500;
-
-/// Trouble this shortly before an election may be its cause.
-const CAUSE_MS: i64 = 15_000;
-
-/// Expiries or slow syncs with shorter pauses are one incident.
-const PAUSE_MS: i64 = 30_000;
-
-/// The most incidents of one kind.
-const MAX_INCIDENTS: usize = 200;
-
-/// The incidents, the newest first.
+/// The incidents, in no order.
 pub(super) fn incidents(mut entries: Vec<Entry>) -> Vec<Incident> {
     // Samples of one round have the same time. Their order is then that of an election.
     entries.sort_by_key(|entry| match entry.event {
@@ -27,16 +15,7 @@ pub(super) fn incidents(mut entries: Vec<Entry>) -> Vec<Incident> {
     });
     let mut sweep = Sweep::default();
     entries.iter().for_each(|entry| sweep.take(entry));
-
-    let mut all = sweep.finish(&entries);
-    all.sort_by_key(|incident| std::cmp::Reverse(incident.from_ms));
-    let mut counts = HashMap::new();
-    all.retain(|incident| {
-        let count = counts.entry(std::mem::discriminant(&incident.kind)).or_insert(0);
-        *count += 1;
-        *count <= MAX_INCIDENTS
-    });
-    all
+    sweep.finish(&entries)
 }
 
 /// Goes through the entries in order of time.
@@ -45,6 +24,8 @@ struct Sweep<'a> {
     epoch: Option<Epoch>,
     version: Option<Zxid>,
     serving: BTreeSet<ServerId>,
+    /// The epoch in which each server leads, by its own word.
+    leading: BTreeMap<ServerId, Epoch>,
     /// Why the other servers don't serve, if they have stopped in this epoch.
     stops: BTreeMap<ServerId, &'a Entry>,
     elections: Vec<Incident>,
@@ -54,14 +35,23 @@ struct Sweep<'a> {
 impl<'a> Sweep<'a> {
     fn take(&mut self, entry: &'a Entry) {
         let server = entry.server;
+        let is_deposed = self.leading.get(&server).is_some_and(|epoch| Some(*epoch) < self.epoch);
         match &entry.event {
+            // A leader that was replaced takes until `syncLimit` to notice. That is still a part of the election.
+            Event::LearnerLost(_) | Event::LearnerJoined(_) if is_deposed => {}
+            Event::StoppedServing { .. } | Event::Unreachable { .. } if is_deposed => {
+                self.serving.remove(&server);
+                self.leading.remove(&server);
+            }
             Event::Started => {
                 self.serving.remove(&server);
+                self.leading.remove(&server);
                 self.others.push(moment(Kind::Started(server), entry));
             }
             Event::Serving { leader } => self.serves(entry, *leader),
             Event::StoppedServing { .. } | Event::Unreachable { .. } => {
                 self.serving.remove(&server);
+                self.leading.remove(&server);
                 self.stops.entry(server).or_insert(entry);
                 self.lose(server, entry);
             }
@@ -80,7 +70,7 @@ impl<'a> Sweep<'a> {
                 let kind = Kind::Reconfiguration { voters: voters.clone(), observers: observers.clone() };
                 self.others.push(moment(kind, entry));
             }
-            Event::Reconfigured { .. } => {}
+            Event::Reconfigured { .. } | Event::WritesWaited => {}
         }
     }
 
@@ -97,35 +87,54 @@ impl<'a> Sweep<'a> {
             if (Some(epoch) > self.epoch && is_news) || is_untold {
                 self.elect(entry, kind);
             }
-            if let Some(election) = self.elections.last_mut().filter(|_| is_own_word)
-                && election.kind == (Kind::Election { leader, epoch })
-                && election.writes == Writes::FailedAtMost
-                && !election.first.is_sampled
-            {
-                election.writes = Writes::Failed;
+            if leader == entry.server {
+                self.bound_outage(entry, &Kind::Election { leader, epoch });
             }
             self.epoch = self.epoch.max(Some(epoch));
         }
 
+        match leader.filter(|(leader, _)| *leader == entry.server) {
+            Some((_, epoch)) => self.leading.insert(entry.server, epoch),
+            None => self.leading.remove(&entry.server),
+        };
         self.serving.insert(entry.server);
         self.stops.remove(&entry.server);
         self.regain(entry.server, entry);
     }
 
     fn elect(&mut self, entry: &Entry, kind: Kind) {
-        let election = match self.outage() {
-            Some(first) => Incident { writes: Writes::FailedAtMost, to_ms: Some(entry.at_ms), ..lasting(kind, first) },
+        let election = match self.outage(kind.clone()) {
+            Some(outage) => Incident { to_ms: Some(entry.at_ms), ..outage },
             None => Incident { writes: Writes::Unknown, ..moment(kind, entry) },
         };
         self.elections.push(election);
         self.stops.clear();
     }
 
-    /// The first stop of those that ended the epoch. A follower may have dropped out long before.
-    fn outage(&self) -> Option<&'a Entry> {
+    /// Only the new leader knows that no write succeeded until it served.
+    fn bound_outage(&mut self, entry: &Entry, kind: &Kind) {
+        let is_open = |election: &&mut Incident| election.kind == *kind && election.writes == Writes::FailedAtMost;
+        let Some(election) = self.elections.last_mut().filter(is_open) else { return };
+
+        let end = entry.since_ms.unwrap_or(entry.at_ms).min(election.until_ms());
+        election.least_ms = Some(end.saturating_sub(election.from_ms).max(0));
+        election.writes = if election.first.is_sampled { Writes::NoneCommitted } else { Writes::Failed };
+    }
+
+    /// The end of the epoch, by the stops that ended it. A follower may have dropped out long before.
+    fn outage(&self, kind: Kind) -> Option<Incident> {
         let last = self.stops.values().map(|stop| stop.at_ms).max()?;
         let together = self.stops.values().filter(|stop| last.saturating_sub(stop.at_ms) <= TOGETHER_MS);
-        together.min_by_key(|stop| (stop.is_sampled, began(stop))).copied()
+        let first = together.clone().min_by_key(|stop| (stop.is_sampled, stop.began_ms()))?;
+
+        // The leader may have committed as long as any follower heard it.
+        let stops = together.filter(|stop| stop.is_sampled == first.is_sampled);
+        let is_leaders = |stop: &&&Entry| matches!(stop.event, Event::StoppedServing { leader: Some(leader), .. } if leader == stop.server);
+        let own = stops.clone().filter(is_leaders).map(|stop| stop.began_ms()).min();
+        let heard = stops.filter(|stop| !is_leaders(stop)).map(|stop| stop.began_ms()).max();
+
+        let from_ms = own.into_iter().chain(heard).min()?;
+        Some(Incident { from_ms, writes: Writes::FailedAtMost, ..Incident::beginning_with(kind, first) })
     }
 
     fn absence(&mut self, server: ServerId) -> Option<&mut Incident> {
@@ -134,7 +143,7 @@ impl<'a> Sweep<'a> {
 
     fn lose(&mut self, server: ServerId, entry: &Entry) {
         if self.absence(server).is_none() {
-            self.others.push(lasting(Kind::Lost(server), entry));
+            self.others.push(Incident::beginning_with(Kind::Lost(server), entry));
         }
     }
 
@@ -174,11 +183,11 @@ impl<'a> Sweep<'a> {
     }
 
     fn finish(mut self, entries: &[Entry]) -> Vec<Incident> {
-        if let Some(first) = self.outage().filter(|_| self.serving.is_empty()) {
+        if let Some(outage) = self.outage(Kind::NoLeader).filter(|_| self.serving.is_empty()) {
             // Servers that merely can't be reached may be working well.
             let is_sure = self.stops.values().any(|stop| matches!(stop.event, Event::StoppedServing { .. }));
             let writes = if is_sure { Writes::FailedAtMost } else { Writes::Unknown };
-            self.elections.push(Incident { writes, ..lasting(Kind::NoLeader, first) });
+            self.elections.push(Incident { writes, ..outage });
         }
 
         for election in &mut self.elections {
@@ -224,39 +233,15 @@ fn may_have_caused(other: &Incident, election: &Incident) -> bool {
     let is_trouble = match other.kind {
         Kind::Lost(_) => other.to_ms.is_none_or(|to| to >= election.from_ms),
         Kind::SlowSyncs { .. } | Kind::Reconfiguration { .. } => true,
-        Kind::Election { .. } | Kind::NoLeader | Kind::Started(_) | Kind::Expiry => false,
+        Kind::Election { .. } | Kind::NoLeader | Kind::Started(_) | Kind::Stall | Kind::Expiry => false,
     };
     is_trouble && (election.from_ms.saturating_sub(CAUSE_MS)..election.first.at_ms).contains(&other.first.at_ms)
-}
-
-/// When the trouble began that a server noticed with this entry.
-fn began(entry: &Entry) -> i64 {
-    match entry.event {
-        Event::StoppedServing { stalled_ms: ms, .. }
-        | Event::Unreachable { stalled_ms: ms }
-        | Event::SlowSync { took_ms: ms } => entry.at_ms.saturating_sub(ms.into()),
-        _ => entry.at_ms,
-    }
 }
 
 fn end(incident: &Incident) -> i64 {
     incident.to_ms.unwrap_or(incident.from_ms)
 }
 
-fn lasting(kind: Kind, first: &Entry) -> Incident {
-    let (writes, sessions) = (Writes::LeaderStayed, Vec::new());
-    Incident {
-        kind,
-        from_ms: began(first),
-        to_ms: None,
-        first: first.clone(),
-        writes,
-        sessions,
-        expired: 0,
-        first_expiry_ms: None,
-    }
-}
-
 fn moment(kind: Kind, entry: &Entry) -> Incident {
-    Incident { to_ms: Some(entry.at_ms), ..lasting(kind, entry) }
+    Incident { to_ms: Some(entry.at_ms), ..Incident::beginning_with(kind, entry) }
 }

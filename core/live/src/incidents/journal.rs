@@ -24,12 +24,43 @@ pub struct Journal {
     pub load: Load,
     /// From when to when it led. Only a leader sees sessions expire.
     pub terms: Vec<(i64, i64)>,
+    /// Oldest first. They are no events, so that older versions can still read the rest.
+    #[serde(default)]
+    pub stalls: Vec<Stall>,
+    /// Whether the last of them goes on.
+    #[serde(default)]
+    pub is_stalled: bool,
+}
+
+/// The answer to the command `incidents`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Journals {
+    #[serde(flatten)]
+    pub present: Journal,
+    /// Those of the server's earlier processes, if they were asked for. Oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier: Vec<Journal>,
+}
+
+/// A time in which a leader could commit nothing. It may have been longer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Stall {
+    pub from_ms: i64,
+    pub to_ms: i64,
+}
+
+impl Stall {
+    /// A shorter one is no incident.
+    pub const LEAST_MS: i64 = 1000;
 }
 
 /// One event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
     pub at_ms: i64,
+    /// For a sample, the time of the one before. The event was between the two.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since_ms: Option<i64>,
     pub server: ServerId,
     /// `zebu lab` saw it from outside, a little after it happened.
     pub is_sampled: bool,
@@ -46,7 +77,7 @@ pub enum Event {
     Serving {
         leader: Option<(ServerId, Epoch)>,
     },
-    /// It stopped to serve clients. Writes had already been waiting for `stalled_ms`.
+    /// It stopped to serve clients. Writes had already been waiting for at least `stalled_ms`.
     StoppedServing {
         leader: Option<ServerId>,
         why: Option<StandDown>,
@@ -72,13 +103,19 @@ pub enum Event {
         voters: Vec<ServerId>,
         observers: Vec<ServerId>,
     },
+    /// A [`Stall`] began.
+    WritesWaited,
 }
 
 impl Journal {
+    /// The most processes of one server whose journals are kept.
+    pub const MAX_PROCESSES: usize = 100;
+
     /// An empty journal that begins now.
     pub fn new(server: ServerId, now_ms: i64, is_sampled: bool) -> Journal {
         let witness = Witness { server, from_ms: now_ms, to_ms: now_ms, is_sampled };
-        Journal { witness, entries: Vec::new(), load: Load::default(), terms: Vec::new() }
+        let (entries, terms, stalls) = Default::default();
+        Journal { witness, entries, load: Load::default(), terms, stalls, is_stalled: false }
     }
 
     /// Adds an event, and forgets the oldest of its kind if there are too many.
@@ -97,7 +134,19 @@ impl Journal {
             self.entries.remove(oldest);
         }
         let Witness { server, is_sampled, .. } = self.witness;
-        self.entries.push(Entry { at_ms, server, is_sampled, event });
+        self.entries.push(Entry { at_ms, since_ms: None, server, is_sampled, event });
+    }
+
+    /// Takes note that nothing could be committed in this time. It continues the last stall if that has not ended.
+    pub fn add_stall(&mut self, stall: Stall) {
+        match self.stalls.last_mut().filter(|_| self.is_stalled) {
+            Some(last) => last.to_ms = stall.to_ms,
+            None => self.stalls.push(stall),
+        }
+        if self.stalls.len() > MAX_ENTRIES {
+            self.stalls.remove(0);
+        }
+        self.is_stalled = true;
     }
 
     /// Takes note that it leads now, and has done so since the last call unless `is_new`.
@@ -113,12 +162,25 @@ impl Journal {
 
     /// Converts its times to a clock that is so many milliseconds ahead.
     pub fn shift(&mut self, ms: i64) {
-        let times = self.entries.iter_mut().map(|entry| &mut entry.at_ms);
+        let times = self.entries.iter_mut().flat_map(|entry| entry.since_ms.iter_mut().chain([&mut entry.at_ms]));
+        let times = times.chain(self.stalls.iter_mut().flat_map(|stall| [&mut stall.from_ms, &mut stall.to_ms]));
         let times = times.chain(self.terms.iter_mut().flat_map(|(from_ms, to_ms)| [from_ms, to_ms]));
         for time in times.chain([&mut self.witness.from_ms, &mut self.witness.to_ms]) {
             *time = time.saturating_add(ms);
         }
         self.load.shift(ms);
+    }
+}
+
+impl Entry {
+    /// When the trouble began that a server noticed with this entry.
+    pub(super) fn began_ms(&self) -> i64 {
+        match self.event {
+            Event::StoppedServing { stalled_ms: ms, .. }
+            | Event::Unreachable { stalled_ms: ms }
+            | Event::SlowSync { took_ms: ms } => self.at_ms.saturating_sub(ms.into()),
+            _ => self.at_ms,
+        }
     }
 }
 

@@ -3,19 +3,33 @@
 mod grouping;
 mod journal;
 mod load;
+mod merging;
 #[cfg(test)]
 mod tests;
 
-pub use journal::{Entry, Event, Journal};
+pub use journal::{Entry, Event, Journal, Journals, Stall};
 pub use load::Load;
 
 use crate::client::Client;
 use serde::{Deserialize, Serialize};
+use std::collections::HashMap;
 use zebu_protocol::id::{Epoch, ServerId};
 
 /// Sessions that expire within so many milliseconds after an incident count as its victims. A new leader gives each
 /// session its whole timeout, which is at most 40 s by default.
 pub const AFTERMATH_MS: i64 = 45_000;
+
+/// Servers that lose their leader within this time lose it for the same reason.
+const TOGETHER_MS: i64 = 2500;
+
+/// Trouble this shortly before an election may be its cause.
+const CAUSE_MS: i64 = 15_000;
+
+/// Expiries, stalls or slow syncs with shorter pauses are one incident.
+const PAUSE_MS: i64 = 30_000;
+
+/// The most incidents of one kind.
+const MAX_INCIDENTS: usize = 200;
 
 /// All that is known about the past of an ensemble. Times are milliseconds since 1970.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,7 +64,13 @@ pub struct Incident {
     pub to_ms: Option<i64>,
     /// What was seen first.
     pub first: Entry,
+    /// What else belongs to it, oldest first.
+    #[serde(default)]
+    pub parts: Vec<Entry>,
     pub writes: Writes,
+    /// For how long writes have failed or waited at least. Clients need more time, for example to reconnect.
+    #[serde(default)]
+    pub least_ms: Option<i64>,
     /// The first of the sessions that expired, and the number of all.
     pub sessions: Vec<Client>,
     pub expired: usize,
@@ -58,6 +78,25 @@ pub struct Incident {
 }
 
 impl Incident {
+    fn beginning_with(kind: Kind, first: &Entry) -> Incident {
+        Incident {
+            kind,
+            from_ms: first.began_ms(),
+            to_ms: None,
+            first: first.clone(),
+            parts: Vec::new(),
+            writes: Writes::LeaderStayed,
+            least_ms: None,
+            sessions: Vec::new(),
+            expired: 0,
+            first_expiry_ms: None,
+        }
+    }
+
+    fn until_ms(&self) -> i64 {
+        self.to_ms.unwrap_or(i64::MAX)
+    }
+
     /// When it happened. An election ends its outage.
     pub fn at_ms(&self) -> i64 {
         self.to_ms.filter(|_| matches!(self.kind, Kind::Election { .. })).unwrap_or(self.from_ms)
@@ -82,6 +121,8 @@ pub enum Kind {
     /// A server was out of the ensemble.
     Lost(ServerId),
     Started(ServerId),
+    /// Writes waited, and the leader stayed.
+    Stall,
     Expiry,
     SlowSyncs {
         server: ServerId,
@@ -99,9 +140,13 @@ pub enum Kind {
 pub enum Writes {
     /// No change of the leader was seen.
     LeaderStayed,
-    /// They failed from the start of the incident to its end.
+    /// They failed from the start of the incident to its end, or longer.
     Failed,
-    /// They failed for that time or less.
+    /// Samples show no commit for this time.
+    NoneCommitted,
+    /// They waited once or several times.
+    Waited,
+    /// The servers that were read had no leader for that time. The others may have had one sooner.
     FailedAtMost,
     /// Nobody has seen the end of the previous leader.
     Unknown,
@@ -130,13 +175,36 @@ impl Chronicle {
 
     /// Combines the journals of several servers, or of several processes of one.
     pub fn of<'a>(journals: impl Iterator<Item = &'a Journal>) -> Chronicle {
-        let (mut chronicle, mut entries) = (Chronicle::default(), Vec::new());
+        let (mut chronicle, mut entries, mut stalls) = (Chronicle::default(), Vec::new(), Vec::new());
+        let journals: Vec<&Journal> = journals.collect();
+        let now_ms = journals.iter().map(|journal| journal.witness.to_ms).max().unwrap_or(0);
         for journal in journals {
+            // Nobody knows how a stall went on after the end of its journal.
+            let is_open = journal.is_stalled && now_ms.saturating_sub(journal.witness.to_ms) <= TOGETHER_MS;
+            let goes_on = |stall| is_open && Some(stall) == journal.stalls.last();
+            stalls.extend(journal.stalls.iter().map(|stall| (journal.witness.server, *stall, goes_on(stall))));
+
             entries.extend_from_slice(&journal.entries);
             chronicle.load.merge(&journal.load);
             chronicle.witnesses.push(journal.witness);
             chronicle.terms.extend_from_slice(&journal.terms);
         }
-        Chronicle { incidents: grouping::incidents(entries), ..chronicle }
+
+        let mut incidents = grouping::incidents(entries);
+        stalls.sort_by_key(|(_, stall, _)| stall.from_ms);
+        merging::add_stalls(&mut incidents, &stalls);
+        Chronicle { incidents: newest(merging::merge(incidents)), ..chronicle }
     }
+}
+
+/// The newest of each kind, in that order.
+fn newest(mut incidents: Vec<Incident>) -> Vec<Incident> {
+    incidents.sort_by_key(|incident| std::cmp::Reverse(incident.from_ms));
+    let mut counts = HashMap::new();
+    incidents.retain(|incident| {
+        let count = counts.entry(std::mem::discriminant(&incident.kind)).or_insert(0);
+        *count += 1;
+        *count <= MAX_INCIDENTS
+    });
+    incidents
 }

@@ -40,7 +40,7 @@ fn the_survivors_tell_one_election_with_its_sessions() {
         follower(1, [(HOUR + 2, gone.clone()), (HOUR + 250, serves(2, 2))]),
         follower(2, [(HOUR, gone), (HOUR + 251, serves(2, 2)), (HOUR + 30_000, expires(7))]),
     ];
-    assert_eq!(outline(&journals), [(elected(2, 2), HOUR, Some(HOUR + 250), Writes::Failed)]);
+    assert_eq!(outline(&journals), [(elected(2, 2), HOUR + 2, Some(HOUR + 250), Writes::Failed)]);
 
     let election = &Chronicle::of(journals.iter()).incidents[0];
     assert_eq!((election.first.server, &election.sessions[..]), (ServerId(2), &[SessionId(7).into()][..]));
@@ -55,8 +55,8 @@ fn a_restart_of_all_servers_is_an_election_even_if_a_follower_tells_it_first() {
         journal
     };
     let journals = [started(1, HOUR + 299), started(3, HOUR + 300)];
-    let kinds: Vec<Kind> = outline(&journals).into_iter().map(|(kind, ..)| kind).collect();
-    assert_eq!(kinds, [elected(3, 5), Kind::Started(ServerId(1)), Kind::Started(ServerId(3))]);
+    let [election] = &Chronicle::of(journals.iter()).incidents[..] else { panic!("{:?}", outline(&journals)) };
+    assert_eq!((&election.kind, election.parts.len()), (&elected(3, 5), 2));
 }
 
 #[test]
@@ -131,8 +131,59 @@ fn samples_show_an_election_between_two_rounds_but_none_at_their_start() {
     assert_eq!(outline(&journals), []);
 
     journals[0].add(HOUR, serves(2, 2));
-    journals[1].add(HOUR, Event::Unreachable { stalled_ms: 1000 });
-    assert_eq!(outline(&journals), [(elected(2, 2), HOUR - 1000, Some(HOUR), Writes::FailedAtMost)]);
+    journals[0].entries[1].since_ms = Some(HOUR - 1000);
+    journals[1].add(HOUR, Event::Unreachable { stalled_ms: 10_000 });
+    assert_eq!(outline(&journals), [(elected(2, 2), HOUR - 10_000, Some(HOUR), Writes::NoneCommitted)]);
+    assert_eq!(Chronicle::of(journals.iter()).incidents[0].least_ms, Some(9000));
+}
+
+#[test]
+fn a_replaced_leader_that_drops_its_followers_later_adds_no_incident() {
+    let lost = |id| Event::LearnerLost(ServerId(id));
+    let elects = [(HOUR, stops(StandDown::LeaderSilent, 9000)), (HOUR + 200, serves(2, 2))];
+    let deposed = [
+        (HOUR + 900, lost(1)),
+        (HOUR + 900, lost(2)),
+        (HOUR + 3000, stops(StandDown::LostQuorum, 12_000)),
+        (HOUR + 9000, serves(2, 2)),
+    ];
+    let mut journals = [follower(1, elects.clone()), follower(2, elects), follower(3, deposed)];
+    journals[2].add_stall(Stall { from_ms: HOUR - 9900, to_ms: HOUR + 3000 });
+
+    let election = (elected(2, 2), HOUR - 9900, Some(HOUR + 200), Writes::Failed);
+    assert_eq!(outline(&journals), [election, (elected(3, 1), 0, Some(0), Writes::Unknown)]);
+}
+
+#[test]
+fn stalls_are_one_incident_with_the_slow_disk_and_the_sessions_of_that_time() {
+    let mut leader = follower(3, [(HOUR + 20_000, expires(7))]);
+    for (from_ms, to_ms) in [(HOUR, HOUR + 3900), (HOUR + 3900, HOUR + 8000), (HOUR + 8000, HOUR + 9500)] {
+        leader.is_stalled = false;
+        leader.add_stall(Stall { from_ms, to_ms });
+    }
+    let slow = follower(1, [(HOUR + 3900, Event::SlowSync { took_ms: 3900 })]);
+    let stall = |leader: &Journal| Chronicle::of([leader, &slow].into_iter()).incidents.remove(0);
+    assert_eq!(stall(&leader).to_ms, None);
+
+    leader.is_stalled = false;
+    let Incident { kind, to_ms, least_ms, parts, expired, .. } = stall(&leader);
+    assert_eq!((kind, to_ms, least_ms, expired), (Kind::Stall, Some(HOUR + 9500), Some(4100), 1));
+    assert_eq!((&parts[..], outline(&[leader, slow.clone()]).len()), (&slow.entries[1..], 2));
+}
+
+#[test]
+fn a_restart_of_a_follower_is_one_incident() {
+    let one = ServerId(1);
+    let mut restarted = Journal::new(one, HOUR + 5000, false);
+    restarted.add(HOUR + 5000, Event::Started);
+    restarted.add(HOUR + 5200, serves(3, 1));
+    let journals = [follower(3, [(HOUR, Event::LearnerLost(one))]), restarted];
+
+    let incidents = Chronicle::of(journals.iter()).incidents;
+    assert_eq!(
+        (incidents.len(), &incidents[0].kind, &incidents[0].parts[0].event),
+        (2, &Kind::Lost(one), &Event::Started)
+    );
 }
 
 #[test]

@@ -16,9 +16,10 @@ use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::time::Instant;
 use zebu_protocol::tree::Tree;
 use zebu_protocol::wire::txn::{Txn, TxnBody};
-use zebu_stream::LOG_ENTRIES;
-use zebu_stream::{Annex, Observation, Presence, Unread};
-use zebu_stream::{ExtendedStep, Item, ServerMessage, ServerState, ServerStep, Summary, Traffic};
+use zebu_stream::{
+    Annex, ExtendedStep, Item, LOG_ENTRIES, Observation, Presence, ServerMessage, ServerState, ServerStep, Summary,
+    Timeouts, Traffic, Unread,
+};
 
 /// The most bytes of applied transactions in each log.
 const LOG_BYTES: usize = 16 << 20;
@@ -99,6 +100,11 @@ impl Mirror {
         Ensemble::parse(self.extended_settings.members.as_ref()?).ok()
     }
 
+    /// The timeouts, if the servers report them.
+    pub fn timeouts(&self) -> Option<Timeouts> {
+        self.extended_settings.timeouts
+    }
+
     /// Takes note of a step and its settings.
     pub fn apply_extended(&mut self, step: &ExtendedStep) {
         let is_latest = |item: &Item| matches!(item, Item::State(state) if state.applied >= self.settings.applied);
@@ -130,6 +136,7 @@ impl Mirror {
         };
         let Some(ensemble) = settings.members.as_ref().and_then(|text| Ensemble::parse(text).ok()) else { return };
         self.extended_settings.members.clone_from(&settings.members);
+        self.extended_settings.timeouts = settings.timeouts.or(self.extended_settings.timeouts);
         self.set_members(ensemble.members().map(|(id, member)| (id, member.kind)).collect(), ensemble.quorum_size());
     }
 

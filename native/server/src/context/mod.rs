@@ -10,7 +10,10 @@ use crate::config_file::ZooCfg;
 use crate::kerberos::Acceptor;
 use crate::metrics::Metrics;
 use crate::net::refusals::Refusals;
+use crate::peers::election::LinkCheck;
 use crate::store::backlog::DiskBacklog;
+use crate::store::disk_check::DiskCheck;
+use crate::store::journal_file::JournalFile;
 use crate::store::request::StoreRequest;
 use crate::store::shared_tree::SharedTree;
 use crate::store::snapshots::LastSnapshot;
@@ -19,14 +22,17 @@ use crate::support::clock::{Clock, wall_millis};
 use crate::support::mailbox::Mailbox;
 use crate::tls::PortTls;
 use parking_lot::Mutex;
+use std::collections::BTreeSet;
 use std::fmt;
-use std::sync::Arc;
-use std::time::Duration;
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 use trace_mask::TraceMask;
+use zebu_live::checkup::Checkup;
 use zebu_protocol::config::Membership;
 use zebu_protocol::effect::{CloseReason, Serving};
+use zebu_protocol::id::ServerId;
 use zebu_protocol::server::Server;
 use zebu_protocol::wire::notification::ServerState;
 
@@ -81,6 +87,14 @@ pub struct ServerContext {
     pub owner: Arc<OwnerMailbox>,
     /// What the disk has not synced yet.
     pub disk: Arc<DiskBacklog>,
+    /// Checks the disks on request.
+    pub disk_check: Arc<DiskCheck>,
+    /// Checks the links to other servers on request. A standalone server has none.
+    pub link_check: OnceLock<LinkCheck>,
+    /// The servers from which the demo lets nothing arrive.
+    pub cut_links: Mutex<BTreeSet<ServerId>>,
+    /// The last checkup, and when it ended. It is locked during the next one.
+    pub checkup: tokio::sync::Mutex<Option<(Instant, Checkup)>>,
     /// Whether and in which role the server serves clients.
     pub serving: Mutex<Option<Serving>>,
     /// The metrics.
@@ -95,6 +109,8 @@ pub struct ServerContext {
     pub activity: ActivityCounter,
     /// The recent incidents. Only the owner thread adds some.
     pub incidents: Mutex<IncidentLog>,
+    /// Those of earlier processes.
+    pub journal_file: JournalFile,
     /// Handshakes with a wrong session password.
     pub(crate) wrong_passwords: Refusals,
 }
@@ -103,6 +119,8 @@ impl ServerContext {
     /// Creates the context of a server that does not serve clients yet.
     pub fn new(cfg: ZooCfg, metrics: Arc<Metrics>, last_snapshot: LastSnapshot) -> ServerContext {
         let conns = Arc::new(ClientConns::new(cfg.limits.memory));
+        let disk = Arc::new(DiskBacklog::new(cfg.core().sync_time()));
+        let [snapshot_dir, log_dir] = [&cfg.data_dir, &cfg.data_log_dir].map(|dir| dir.join("version-2"));
         ServerContext {
             audit: None,
             kerberos: None,
@@ -112,13 +130,18 @@ impl ServerContext {
             conns,
             limits: Arc::new(Limits::new(cfg.limits.clone(), cfg.service.local_sessions)),
             owner: Arc::new(Mailbox::new()),
-            disk: Arc::new(DiskBacklog::new(cfg.core().sync_time())),
+            disk_check: Arc::new(DiskCheck::new(snapshot_dir, log_dir, !cfg.standalone, disk.clone())),
+            disk,
+            link_check: OnceLock::new(),
+            cut_links: Mutex::default(),
+            checkup: tokio::sync::Mutex::default(),
             serving: Mutex::new(None),
             metrics,
             trace: TraceMask::default(),
             last_snapshot,
             activity: ActivityCounter::default(),
             incidents: Mutex::new(IncidentLog::new(cfg.id, wall_millis(), true, cfg.storage.fsync_warning)),
+            journal_file: JournalFile::open(&cfg.data_dir, cfg.id),
             wrong_passwords: Refusals::default(),
             members: Mutex::new(Membership { committed: cfg.ensemble.clone(), proposed: cfg.proposed.clone() }),
             cfg,

@@ -21,18 +21,18 @@ pub struct CutLinks {
 }
 
 impl CutLinks {
-    /// Reads lines with the ids of the servers from which nothing arrives. `wake` is called after each line.
+    /// Reads lines with the ids of the servers from which nothing arrives. `on_line` is called with each of them.
     ///
     /// # Errors
     /// The thread can't be started.
-    pub fn from_stdin(wake: impl Fn() + Send + 'static) -> std::io::Result<CutLinks> {
+    pub fn from_stdin(on_line: impl Fn(BTreeSet<ServerId>) + Send + 'static) -> std::io::Result<CutLinks> {
         let (sender, changes) = mpsc::channel();
         std::thread::Builder::new().name("zebu-demo".into()).spawn(move || {
             // All links heal if the demo disappears.
             for line in std::io::stdin().lines().map_while(Result::ok).chain([String::new()]) {
-                let ids = line.split_whitespace().filter_map(|id| id.parse().ok()).map(ServerId);
-                if sender.send(ids.collect()).is_ok() {
-                    wake();
+                let ids: BTreeSet<_> = line.split_whitespace().filter_map(|id| id.parse().ok()).map(ServerId).collect();
+                if sender.send(ids.clone()).is_ok() {
+                    on_line(ids);
                 }
             }
             signals::demo_closed_input();

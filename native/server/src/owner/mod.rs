@@ -144,7 +144,9 @@ impl Owner<'_> {
         if self.halted.is_none() {
             self.lineage.store(self.server.peer());
         }
-        self.outputs.context.stop_serving();
+        let context = &self.outputs.context;
+        context.stop_serving();
+        context.incidents.lock().ended(context.clock.now());
         self.runtime.block_on(async { tokio::time::sleep(LAST_PACKETS).await });
     }
 
@@ -184,7 +186,10 @@ impl Owner<'_> {
             recorder.end_batch(server, now, fx.as_slice());
         }
         self.counter_warnings.check(server, now.mono);
-        context.incidents.lock().stepped(server, now, fx.as_slice());
+        let mut incidents = context.incidents.lock();
+        context.disk_check.take_longest_sync().into_iter().for_each(|took| incidents.synced(now, took));
+        incidents.stepped(server, now, fx.as_slice());
+        drop(incidents);
 
         self.carry_out();
         let history = &self.server.peer().state().history;

@@ -94,10 +94,10 @@ impl PeerSecurity {
     /// # Errors
     /// See [`HandshakeError`].
     pub async fn accept(&self, stream: TcpStream) -> Result<Option<Channel>, HandshakeError> {
+        let Some(first) = tls::first_byte(&stream).await? else { return Ok(None) };
         if self.incoming.is_none() && self.sasl.is_none() {
             return Ok(Some(Channel::plain(stream)));
         }
-        let Some(first) = tls::first_byte(&stream).await? else { return Ok(None) };
         let is_plain = !tls::is_handshake(first);
         let Some(tls) = self.incoming.as_ref().filter(|_| !(is_plain && self.is_unified)) else {
             return if is_plain { Ok(Some(Channel::plain(stream))) } else { Err(HandshakeError::UnexpectedTls) };

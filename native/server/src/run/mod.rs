@@ -38,12 +38,16 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
+use tokio::time::timeout;
 use tracing::{info, warn};
 use zebu_protocol::effect::{Effects, HaltReason};
 use zebu_protocol::input::Input;
 use zebu_protocol::lineage::Lineage;
 use zebu_protocol::server::{Recovered, Server};
 use zebu_protocol::zab::Peer;
+
+/// How long a server that stops waits until its journal of incidents is stored.
+const LAST_JOURNAL: Duration = Duration::from_millis(500);
 
 /// A server that has read its data and opened its ports, but serves nobody yet.
 pub struct Prepared {
@@ -88,6 +92,7 @@ impl Prepared {
         let context = Arc::new(context);
 
         let (quorum, election) = peers.block_on(open_peer_ports(&context, runtime.handle()))?.unzip();
+        election.iter().for_each(|election| _ = context.link_check.get_or_init(|| election.link_check()));
         let mut listeners =
             chosen.map_or_else(|| clients.block_on(open_client_ports(&context.cfg, &context.tls)), Ok)?;
         peers.block_on(observer_port::start(&context))?;
@@ -117,8 +122,11 @@ impl Prepared {
 
     /// Makes this a server of the demo: it waits briefly for the lab, and standard input says which links are cut.
     pub fn join_demo(&mut self) -> io::Result<()> {
-        let mailbox = self.context().owner.clone();
-        self.owner.cut_links = Some(CutLinks::from_stdin(move || mailbox.push(Input::Tick))?);
+        let context = self.context();
+        self.owner.cut_links = Some(CutLinks::from_stdin(move |cut| {
+            *context.cut_links.lock() = cut;
+            context.owner.push(Input::Tick);
+        })?);
         Ok(())
     }
 
@@ -145,6 +153,12 @@ impl Prepared {
         })?;
         let halted = self.clients.block_on(wait_for_end(&context, stop, end));
 
+        let journal =
+            self.clients.block_on(async { timeout(LAST_JOURNAL, tasks::store_journal(context.clone())).await });
+        if let Ok(Err(error)) = journal {
+            warn!("{error}; the last incidents are lost");
+        }
+
         // Panics of the task and the thread have already been logged.
         let _ = self.clients.block_on(lineage_written);
         self.clients.shutdown_timeout(Duration::from_millis(200));
@@ -160,6 +174,7 @@ impl Prepared {
         self.peers.spawn(tasks::relieve_memory(context.clone()));
         // On a thread of the peers, so that busy clients can't delay it and let sessions expire.
         self.peers.spawn(tasks::report_touched(context.clone()));
+        self.clients.spawn(tasks::store_journal_regularly(context.clone()));
 
         if let Some(interval) = context.cfg.storage.purge_interval {
             self.clients.spawn(tasks::purge_regularly(Autopurge::new(&self.dirs, &context.cfg.storage), interval));
@@ -290,6 +305,7 @@ fn start_storage(context: &ServerContext, dirs: &Dirs, membership: Option<Member
         fsync_warning: cfg.storage.fsync_warning,
         metrics: context.metrics.clone(),
         backlog: context.disk.clone(),
+        check: context.disk_check.clone(),
         membership,
     };
 

@@ -2,6 +2,7 @@
 
 use crate::context::ServerContext;
 use crate::store::purge::Autopurge;
+use crate::support::files::FileError;
 use crate::support::memory_limit::return_free_memory;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,6 +12,10 @@ use zebu_protocol::input::Input;
 
 /// The time between two looks at the free space.
 const SPACE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The longest time until an incident is stored, and until the load is.
+const JOURNAL_DELAY: Duration = Duration::from_secs(1);
+const JOURNAL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Tells the owner thread twice per tick which sessions were active.
 pub async fn report_touched(context: Arc<ServerContext>) {
@@ -56,4 +61,34 @@ pub async fn purge_regularly(mut autopurge: Autopurge, every: Duration) {
         autopurge = returned;
         sleep_until(due.min(Instant::now() + SPACE_CHECK_INTERVAL)).await;
     }
+}
+
+/// Stores the journal of incidents: soon after each one, and otherwise rarely, for its load.
+pub async fn store_journal_regularly(context: Arc<ServerContext>) {
+    let (mut stored, mut has_failed) = (None::<(u64, Instant)>, false);
+    loop {
+        tokio::time::sleep(JOURNAL_DELAY).await;
+        let revision = context.incidents.lock().revision();
+        if stored.is_some_and(|(known, at)| known == revision && at.elapsed() < JOURNAL_INTERVAL) {
+            continue;
+        }
+
+        stored = Some((revision, Instant::now()));
+        let error = store_journal(context.clone()).await.err();
+        if let Some(error) = error.as_ref().filter(|_| !has_failed) {
+            warn!("{error} ({}); the server goes on, but a restart loses its recent incidents", error.advice());
+        }
+        has_failed = error.is_some();
+    }
+}
+
+/// Stores the journal of incidents now.
+///
+/// # Errors
+/// The file can't be written.
+pub async fn store_journal(context: Arc<ServerContext>) -> Result<(), FileError> {
+    let writing =
+        tokio::task::spawn_blocking(move || context.journal_file.write(|| context.incidents.lock().journal().clone()));
+    // A panic there has already been logged.
+    writing.await.unwrap_or(Ok(()))
 }

@@ -110,6 +110,12 @@ impl DiskBacklog {
         hangs
     }
 
+    /// For how long the disk has had records, and has synced none.
+    pub(super) fn waited(&self) -> Duration {
+        let progress_at = self.progress_at.lock();
+        if self.bytes() > 0 { progress_at.elapsed() } else { Duration::ZERO }
+    }
+
     pub(super) fn sync_time(&self) -> Duration {
         self.sync_time
     }

@@ -1,6 +1,7 @@
 //! What the storage thread and the snapshot thread are started with.
 
 use super::backlog::DiskBacklog;
+use super::disk_check::DiskCheck;
 use crate::metrics::Metrics;
 use crate::store::members::MemberStore;
 use std::path::PathBuf;
@@ -32,6 +33,8 @@ pub struct Settings {
     pub membership: Option<MemberStore>,
     /// Counts the records that are not synced yet.
     pub backlog: Arc<DiskBacklog>,
+    /// Learns of each sync and each new log file.
+    pub check: Arc<DiskCheck>,
 }
 
 /// Receives the results of the storage thread.

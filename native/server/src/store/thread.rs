@@ -148,6 +148,7 @@ impl Executor {
     }
 
     fn serve(&mut self, queue: &Receiver<Work>) -> Result<(), FileError> {
+        self.settings.check.list_logs()?;
         loop {
             match queue.recv_timeout(IDLE_BEFORE_SEAL) {
                 Ok(first) => {
@@ -216,6 +217,7 @@ impl Executor {
         let synced = self.log.sync()?;
         let ended = Instant::now();
         if let Some(upto) = batch.last {
+            self.settings.check.on_sync(ended, ended - batch.begun, self.log.open_file());
             (self.deliver)(Input::Synced { upto });
         }
         self.settings.backlog.remove(batch.weight, ended);
@@ -230,7 +232,10 @@ impl Executor {
     fn execute(&mut self, record: Record) -> Result<(), FileError> {
         match record {
             Record::Txn { zxid, txn } => self.log.append(zxid, &txn),
-            Record::Truncate { to } => self.log.truncate(to, &self.settings.snapshot_dir),
+            Record::Truncate { to } => {
+                self.log.truncate(to, &self.settings.snapshot_dir)?;
+                self.settings.check.list_logs()
+            }
             Record::AcceptedEpoch(epoch) => self.write_epoch(epochs::ACCEPTED, epoch),
             Record::CurrentEpoch(epoch) => self.write_epoch(epochs::CURRENT, epoch),
             Record::DiskIntact => {
@@ -246,7 +251,8 @@ impl Executor {
                 self.log.roll()?;
                 let Settings { snapshot_dir, log_dir, compression, .. } = &self.settings;
                 let old = if self.containing.take() == Some(zxid) { OldData::Contained } else { OldData::Unknown };
-                install::install(snapshot_dir, log_dir, zxid, &body, *compression, old)
+                install::install(snapshot_dir, log_dir, zxid, &body, *compression, old)?;
+                self.settings.check.list_logs()
             }
         }
     }
@@ -256,7 +262,8 @@ impl Executor {
         // First, so that no crash leaves znodes whose zxids are above those of the next epoch.
         self.write_epoch(epochs::ACCEPTED, accepted)?;
         self.log.roll()?;
-        install::install_file(&self.settings.snapshot_dir, &self.settings.log_dir, zxid, file)
+        install::install_file(&self.settings.snapshot_dir, &self.settings.log_dir, zxid, file)?;
+        self.settings.check.list_logs()
     }
 
     /// Writes an epoch file. The log before it is synced first.

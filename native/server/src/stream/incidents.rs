@@ -2,26 +2,36 @@
 //! recording.
 
 use std::time::Duration;
-use zebu_live::incidents::{Event, Journal};
-use zebu_protocol::effect::{Effect, Record, Serving};
-use zebu_protocol::id::{Lsn, ServerId, Zxid};
+use zebu_live::incidents::{Event, Journal, Stall};
+use zebu_protocol::effect::{Effect, Serving};
+use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::protocol_event::{ProtocolEvent, StandDown};
 use zebu_protocol::server::{ReadStore, Server};
+use zebu_protocol::status::TimerKind;
 use zebu_protocol::time::{Instant, Now};
 use zebu_protocol::wire::notification::ServerState;
 use zebu_protocol::zab::Role;
+
+/// The time between two looks at a leader's timers.
+const TIMER_INTERVAL: Duration = Duration::from_millis(100);
+
+const LEAST_STALL: Duration = Duration::from_millis(Stall::LEAST_MS.unsigned_abs());
 
 /// Follows one server.
 #[derive(Debug)]
 pub struct IncidentLog {
     journal: Journal,
+    /// Grows with each change of the journal, apart from its load and times.
+    revision: u64,
     slow_sync: Duration,
     serving: Option<Serving>,
     learners: Vec<ServerId>,
     committed: Zxid,
+    last_commit: Option<Instant>,
     /// Since when proposals have waited without any commit.
-    stalled_since: Option<Instant>,
-    sync_timer: SyncTimer,
+    waiting_since: Option<Instant>,
+    /// While it leads: by when it should hear from a quorum again, and when that was looked up.
+    quorum_due: Option<(Instant, Instant)>,
 }
 
 impl IncidentLog {
@@ -33,9 +43,17 @@ impl IncidentLog {
             journal.add(now_ms, Event::Started);
         }
 
-        let learners = Vec::new();
-        let (serving, stalled_since, sync_timer) = (None, None, SyncTimer::default());
-        IncidentLog { journal, slow_sync, serving, learners, committed: Zxid::ZERO, stalled_since, sync_timer }
+        IncidentLog {
+            journal,
+            revision: 0,
+            slow_sync,
+            serving: None,
+            learners: Vec::new(),
+            committed: Zxid::ZERO,
+            last_commit: None,
+            waiting_since: None,
+            quorum_due: None,
+        }
     }
 
     /// Takes the state of a server that has been running. What it is doing already is no event.
@@ -50,15 +68,36 @@ impl IncidentLog {
         &self.journal
     }
 
+    /// Changes whenever something has happened that is worth storing at once.
+    pub(crate) fn revision(&self) -> u64 {
+        self.revision
+    }
+
+    /// For how long this leader has been unable to commit, if that is a stall.
+    pub(crate) fn stalled_for(&self, now: Instant) -> Option<Duration> {
+        let (due, _) = self.quorum_due?;
+        let silent_since = due.max(self.last_commit.unwrap_or(due));
+        let since = self.waiting_since.map_or(silent_since, |since| since.min(silent_since));
+        Some(now.since(since)).filter(|time| *time >= LEAST_STALL)
+    }
+
+    /// The time since the last commit.
+    pub(crate) fn idle_for(&self, now: Instant) -> Option<Duration> {
+        self.last_commit.map(|at| now.since(at))
+    }
+
     /// To be called after one step of the server or several, with their effects.
     pub fn stepped<R: ReadStore>(&mut self, server: &Server<R>, now: Now, effects: &[Effect]) {
         self.journal.witness.to_ms = now.wall_ms;
-        self.check_disk(server, now);
+        let stalled = self.stalled_for(now.mono);
+        if let Some(time) = stalled {
+            self.journal.add_stall(Stall { from_ms: now.wall_ms - i64::from(millis(time)), to_ms: now.wall_ms });
+            self.revision += 1;
+        }
 
         let mut why = None;
         for effect in effects {
             match effect {
-                Effect::Store { lsn, record: Record::Txn { .. } } => self.sync_timer.stored(*lsn, now.mono),
                 Effect::Report(ProtocolEvent::StoodDown { why: reason }) => why = why.or(Some(*reason)),
                 Effect::Report(event) => self.reported(event, now),
                 _ => {}
@@ -68,6 +107,29 @@ impl IncidentLog {
         self.count_commits(server, now);
         self.check_role(server, now, why);
         self.check_learners(server, now);
+        self.check_quorum(server, now.mono, stalled.is_some());
+        self.journal.is_stalled = stalled.is_some() && self.stalled_for(now.mono).is_some();
+    }
+
+    /// The disk has taken this time for a write. The time in which the server was busy must not be in it.
+    pub fn synced(&mut self, now: Now, took: Duration) {
+        self.journal.load.add_sync(now.wall_ms, u32::try_from(took.as_micros()).unwrap_or(u32::MAX));
+        if took > self.slow_sync {
+            self.add(now, Event::SlowSync { took_ms: millis(took) });
+        }
+    }
+
+    /// The process ends.
+    pub(crate) fn ended(&mut self, now: Now) {
+        (self.journal.witness.to_ms, self.journal.is_stalled) = (now.wall_ms, false);
+        if let Some(Serving { leader, .. }) = self.serving.take() {
+            self.add(now, Event::StoppedServing { leader: Some(leader), why: None, stalled_ms: 0 });
+        }
+    }
+
+    fn add(&mut self, now: Now, event: Event) {
+        self.journal.add(now.wall_ms, event);
+        self.revision += 1;
     }
 
     fn reported(&mut self, event: &ProtocolEvent, now: Now) {
@@ -78,16 +140,7 @@ impl IncidentLog {
             }
             _ => return,
         };
-        self.journal.add(now.wall_ms, event);
-    }
-
-    fn check_disk<R: ReadStore>(&mut self, server: &Server<R>, now: Now) {
-        let Some(took) = self.sync_timer.synced(server.peer().state().synced, now.mono) else { return };
-
-        self.journal.load.add_sync(now.wall_ms, u32::try_from(took.as_micros()).unwrap_or(u32::MAX));
-        if took > self.slow_sync {
-            self.journal.add(now.wall_ms, Event::SlowSync { took_ms: millis(took) });
-        }
+        self.add(now, event);
     }
 
     fn count_commits<R: ReadStore>(&mut self, server: &Server<R>, now: Now) {
@@ -99,9 +152,12 @@ impl IncidentLog {
         let Some(serving) = self.serving.filter(|serving| with_leader(server) == Some(*serving)) else { return };
         let counter = |zxid: Zxid| if zxid.epoch() == serving.epoch { zxid.counter() } else { 0 };
         self.journal.load.add_writes(now.wall_ms, counter(committed).saturating_sub(counter(before)));
+        if counter(committed) > counter(before) {
+            self.last_commit = Some(now.mono);
+        }
 
-        let since = self.stalled_since.filter(|_| committed == before).unwrap_or(now.mono);
-        self.stalled_since = history.next_uncommitted().map(|_| since);
+        let since = self.waiting_since.filter(|_| committed == before).unwrap_or(now.mono);
+        self.waiting_since = history.next_uncommitted().map(|_| since);
     }
 
     fn check_role<R: ReadStore>(&mut self, server: &Server<R>, now: Now, why: Option<StandDown>) {
@@ -115,15 +171,17 @@ impl IncidentLog {
             return;
         }
 
+        self.quorum_due = None;
         if let Some(before) = before {
-            let waited = self.stalled_since.take().map_or(Duration::ZERO, |since| now.mono.since(since));
-            let stalled =
-                if why == Some(StandDown::LeaderSilent) { server.peer().state().config.sync_time() } else { waited };
-            let stalled_ms = millis(stalled);
-            self.journal.add(now.wall_ms, Event::StoppedServing { leader: Some(before.leader), why, stalled_ms });
+            let waited = self.waiting_since.take().map_or(Duration::ZERO, |since| now.mono.since(since));
+            // Until its next ping was due, a silent leader may have been idle.
+            let config = &server.peer().state().config;
+            let silence = config.sync_time().saturating_sub(config.tick / 2);
+            let stalled_ms = millis(if why == Some(StandDown::LeaderSilent) { waited.max(silence) } else { waited });
+            self.add(now, Event::StoppedServing { leader: Some(before.leader), why, stalled_ms });
         }
         if let Some(serving) = serving {
-            self.journal.add(now.wall_ms, Event::Serving { leader: Some((serving.leader, serving.epoch)) });
+            self.add(now, Event::Serving { leader: Some((serving.leader, serving.epoch)) });
         }
     }
 
@@ -134,35 +192,25 @@ impl IncidentLog {
 
         let before = std::mem::replace(&mut self.learners, learners(server).collect());
         // A leader that gives up its role has not lost anybody.
-        for lost in before.iter().filter(|id| self.serving.is_some() && !self.learners.contains(id)) {
-            self.journal.add(now.wall_ms, Event::LearnerLost(*lost));
-        }
-        for joined in self.learners.iter().filter(|id| !before.contains(id)) {
-            self.journal.add(now.wall_ms, Event::LearnerJoined(*joined));
-        }
-    }
-}
-
-/// Measures how long the disk takes, one write at a time.
-#[derive(Debug, Default)]
-struct SyncTimer {
-    measured: Option<(Lsn, Instant)>,
-    last_stored: Lsn,
-}
-
-impl SyncTimer {
-    fn stored(&mut self, lsn: Lsn, now: Instant) {
-        self.last_stored = lsn;
-        self.measured.get_or_insert((lsn, now));
+        let lost = before.iter().filter(|id| self.serving.is_some() && !self.learners.contains(id));
+        let joined = self.learners.iter().filter(|id| !before.contains(id));
+        let events: Vec<Event> =
+            lost.copied().map(Event::LearnerLost).chain(joined.copied().map(Event::LearnerJoined)).collect();
+        events.into_iter().for_each(|event| self.add(now, event));
     }
 
-    /// The time of the measured write, once it is synced.
-    fn synced(&mut self, synced: Lsn, now: Instant) -> Option<Duration> {
-        let (_, since) = self.measured.take_if(|(lsn, _)| *lsn <= synced)?;
+    /// Writes also wait where the leader doesn't see them: at followers that are cut off, and while it stands still.
+    fn check_quorum<R: ReadStore>(&mut self, server: &Server<R>, now: Instant, is_stalled: bool) {
+        let is_fresh = self.quorum_due.is_some_and(|(_, looked)| now.since(looked) < TIMER_INTERVAL);
+        if (is_fresh && !is_stalled) || self.serving.is_none_or(|serving| serving.role != ServerState::Leading) {
+            return;
+        }
 
-        // The disk goes on with the writes that have come meanwhile. It may hang in those.
-        self.measured = (self.last_stored > synced).then_some((self.last_stored, now));
-        Some(now.since(since))
+        let timers = server.peer().timers();
+        let quorum = timers.iter().find(|timer| timer.what == TimerKind::QuorumSilent);
+        let heard = quorum.map_or(now, |timer| Instant::ZERO + timer.at.since(Instant::ZERO + timer.whole));
+        let due = heard + server.peer().state().config.tick / 2 + TIMER_INTERVAL;
+        self.quorum_due = Some((due.max(self.quorum_due.map_or(now, |(before, _)| before)), now));
     }
 }
 
@@ -180,22 +228,4 @@ fn learners<R: ReadStore>(server: &Server<R>) -> impl Iterator<Item = ServerId> 
 
 fn millis(time: Duration) -> u32 {
     u32::try_from(time.as_millis()).unwrap_or(u32::MAX)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_write_that_begins_during_another_one_is_measured_too() {
-        let at = |ms| Instant::default() + Duration::from_millis(ms);
-        let mut timer = SyncTimer::default();
-
-        timer.stored(Lsn(1), at(0));
-        timer.stored(Lsn(2), at(1));
-        assert_eq!(timer.synced(Lsn(1), at(2)), Some(Duration::from_millis(2)));
-        assert_eq!(timer.synced(Lsn(1), at(500)), None);
-        assert_eq!(timer.synced(Lsn(2), at(1002)), Some(Duration::from_secs(1)));
-        assert_eq!(timer.synced(Lsn(2), at(2000)), None);
-    }
 }

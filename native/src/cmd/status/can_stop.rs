@@ -1,22 +1,20 @@
 //! `zebu status --can-stop`: whether the ensemble keeps its quorum without one of its servers.
 
 use super::ensemble::EnsembleStatus;
+use crate::client::Options;
+use crate::client::contact::Contact;
+use crate::client::examination::{Examination, concern_of};
 use crate::client::identity::{self, Identity};
-use crate::client::server_status::{Role, ServerStatus, StatusError};
-use crate::client::{Options, is_refusal};
+use crate::client::server_status::{ServerStatus, StatusError};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
-use tokio::time::{Instant, sleep};
 use zebu_core::client::HostPort;
 use zebu_core::config::Ensemble;
-use zebu_core::id::{ServerId, Zxid};
-use zebu_live::stopping::{Health, Verdict};
+use zebu_core::id::ServerId;
+use zebu_live::health::Verdict;
 use zebu_server::tls::ClientTls;
-
-/// The time between two questions to a follower that is behind.
-const RETRY: Duration = Duration::from_millis(100);
 
 /// The server to stop, as the user has named it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,6 +35,8 @@ pub struct CanStop {
 pub struct Inquiry {
     pub tls: Option<ClientTls>,
     pub limit: Duration,
+    /// Whether to make one write.
+    pub probes: bool,
 }
 
 type Found = BTreeMap<ServerId, (HostPort, Result<ServerStatus, StatusError>)>;
@@ -72,6 +72,8 @@ impl Inquiry {
         place_the_rest(&mut found, &members, listed);
 
         let id = match target {
+            // `conf` calls a standalone server 0.
+            Target::Id(ServerId(0)) if members.members().count() == 1 => members.voters().next().unwrap_or(ServerId(0)),
             Target::Id(id) if members.member(*id).is_none() => {
                 return Err(format!("{name} is no member of this ensemble"));
             }
@@ -82,8 +84,7 @@ impl Inquiry {
             }
         };
 
-        let healths = self.healths(&found).await;
-        let verdict = Verdict::of(id, Some(&members), &|id| healths.get(&id).copied().unwrap_or(Health::Unknown));
+        let verdict = self.examination(&found, members).run().await.can_stop(id);
         let place = found.get(&id).map(|(address, _)| format!(" ({address})")).unwrap_or_default();
         Ok(CanStop { server: format!("server {id}{place}"), verdict })
     }
@@ -94,6 +95,8 @@ impl Inquiry {
     }
 
     async fn identify(&self, listed: &EnsembleStatus) -> Result<(Found, Option<Ensemble>), String> {
+        // While a server is added by restarts, the lists have no versions.
+        let rank = |members: &Ensemble| (members.version(), members.members().count());
         let (mut found, mut newest) = (Found::new(), None::<Ensemble>);
         for (address, status) in
             listed.servers.iter().filter(|(_, status)| matches!(status, Ok(_) | Err(StatusError::NotAllowed)))
@@ -104,7 +107,7 @@ impl Inquiry {
                     "{other} and {address} both have the id {id}; list each server of one ensemble once"
                 ));
             }
-            newest = [newest, members].into_iter().flatten().max_by_key(Ensemble::version);
+            newest = [newest, members].into_iter().flatten().max_by_key(rank);
         }
         Ok((found, newest))
     }
@@ -132,43 +135,24 @@ impl Inquiry {
         }
     }
 
-    async fn healths(&self, found: &Found) -> BTreeMap<ServerId, Health> {
-        let leaders =
-            found.values().filter_map(|(_, status)| status.as_ref().ok().filter(|status| status.role.leads()));
-        let newest = leaders.map(|leader| leader.zxid).max();
+    fn examination(&self, found: &Found, members: Ensemble) -> Examination {
+        let contact = |(address, status): &(HostPort, Result<ServerStatus, StatusError>)| match status {
+            Ok(_) => Ok(Contact::at(address.clone(), self.tls.clone())),
+            Err(error) => Err(concern_of(error)),
+        };
+        let mut leaders = found.values().filter(|(_, status)| status.as_ref().is_ok_and(|status| status.role.leads()));
 
-        let mut healths = BTreeMap::new();
-        for (id, (address, status)) in found {
-            let health = match status {
-                Ok(status) if status.role.leads() && Some(status.zxid) == newest => Health::Leads,
-                Ok(status) if matches!(status.role, Role::Follower | Role::Observer) => {
-                    self.follows(address, status.zxid, newest).await
-                }
-                Ok(_) => Health::Out,
-                Err(error) if is_out(error) => Health::Out,
-                Err(_) => Health::Unknown,
-            };
-            healths.insert(*id, health);
+        Examination {
+            members: Some(members),
+            servers: found.iter().map(|(id, server)| (*id, contact(server))).collect(),
+            limit: self.limit,
+            probe: leaders.next().filter(|_| self.probes).map(|(address, _)| Options::to(address, self.tls.clone())),
         }
-        healths
-    }
-
-    /// A follower that is cut off from its leader keeps its role until `syncLimit`. It counts only if it keeps up.
-    async fn follows(&self, address: &HostPort, mut zxid: Zxid, leader: Option<Zxid>) -> Health {
-        let deadline = Instant::now() + self.limit;
-        while leader.is_some_and(|leader| ServerStatus::lacks(zxid, leader)) {
-            sleep(RETRY).await;
-            match ServerStatus::ask_briefly(address.clone(), self.tls.clone(), self.limit).await {
-                Ok(status) if Instant::now() < deadline => zxid = status.zxid,
-                Ok(_) | Err(_) => return Health::Out,
-            }
-        }
-        Health::Follows
     }
 }
 
 fn is_out(error: &StatusError) -> bool {
-    matches!(error, StatusError::NotServing) || matches!(error, StatusError::Connect(error) if is_refusal(error))
+    concern_of(error).is_fault()
 }
 
 fn unplaced<'a>(found: &Found, listed: &'a EnsembleStatus) -> Vec<&'a (HostPort, Result<ServerStatus, StatusError>)> {
@@ -206,17 +190,13 @@ fn place_the_rest(found: &mut Found, members: &Ensemble, listed: &EnsembleStatus
 impl CanStop {
     /// The field `canStop`.
     pub fn json(&self) -> Value {
-        json!({ "server": self.server, "answer": self.verdict.answer().name(), "reason": self.verdict.to_string() })
+        let (answer, reason) = (self.verdict.answer().name(), self.verdict.to_string());
+        json!({ "server": self.server, "answer": answer, "reason": reason, "findings": self.verdict.findings() })
     }
 }
 
 impl fmt::Display for CanStop {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "can {} stop now? {}: {}", self.server, self.verdict.answer().name(), self.verdict)?;
-        match self.verdict {
-            Verdict::Unread(_) => f.write_str(". List the client address of each server, and allow srvr on it"),
-            Verdict::NoMembers => f.write_str(". A listed server must serve clients, and allow conf or a session"),
-            _ => Ok(()),
-        }
+        write!(f, "can {} stop now? {}: {}", self.server, self.verdict.answer().name(), self.verdict)
     }
 }

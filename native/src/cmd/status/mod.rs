@@ -13,7 +13,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 use tokio::task::JoinHandle;
 use zebu_core::client::{ConnectString, HostPort};
-use zebu_live::stopping::Answer;
+use zebu_live::health::Answer;
 use zebu_server::platform::user;
 
 /// Show the role and state of each server of an ensemble.
@@ -38,6 +38,10 @@ pub struct Args {
     #[arg(long, value_name = "SERVER", num_args = 0..=1, require_equals = true, default_missing_value = "",
           conflicts_with = "alive")]
     can_stop: Option<Target>,
+    /// With --can-stop: make one write that changes no znode, to see whether it reaches the disks. Only idle servers of
+    /// Apache and of older versions of Zebu need that.
+    #[arg(long, requires = "can_stop")]
+    probe: bool,
     /// How long to wait for a server, in milliseconds.
     #[arg(long, value_name = "MS", default_value_t = 3_000, value_parser = clap::value_parser!(u64).range(1..))]
     timeout: u64,
@@ -78,7 +82,7 @@ pub fn run(args: Args) -> ExitCode {
 /// Prints the status, once or repeatedly. Returns the answer that the exit code gives.
 fn execute(args: &Args) -> Result<Answer, String> {
     let tls = args.access.tls()?;
-    let inquiry = Inquiry { tls: tls.clone(), limit: Duration::from_millis(args.timeout) };
+    let inquiry = Inquiry { tls: tls.clone(), limit: Duration::from_millis(args.timeout), probes: args.probe };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| format!("can't start the async runtime: {error}"))?;
     runtime.block_on(async {

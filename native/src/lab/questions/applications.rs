@@ -62,6 +62,9 @@ impl Questions {
                 }
             }
         }
+
+        let own = self.servers.own_sessions();
+        all.clients.entries.retain(|rate| !own.contains(&rate.of.session));
         all.clients.entries = busiest(all.clients.entries, |client| client.session);
         all.paths.entries = busiest(all.paths.entries, String::clone);
         all

@@ -4,6 +4,7 @@ mod applications;
 mod clients;
 mod details;
 mod excerpt;
+mod health;
 mod reader;
 mod reports;
 
@@ -30,6 +31,7 @@ pub struct Questions {
     reports: Arc<reports::Reports>,
     names: Arc<reader::NameCache>,
     packets: Arc<applications::PacketCounts>,
+    examinations: Arc<health::Examinations>,
     /// The clients of expired sessions. The servers forget them after a while.
     expired: Arc<Mutex<BTreeMap<SessionId, Found>>>,
 }
@@ -50,6 +52,7 @@ impl Questions {
             reports: Arc::default(),
             names: Arc::default(),
             packets: Arc::default(),
+            examinations: Arc::default(),
             expired: Arc::default(),
         }
     }
@@ -76,9 +79,15 @@ impl Questions {
             }
             "znode" => json(&self.details(server, path("path")?.ok_or(Invalid("path"))?).await),
             "applications" => json(&Ok(self.applications().await)),
+            "health" => json(&Ok(self.health(false).await)),
             "incidents" => json(&Ok(self.chronicle().await)),
             _ => return Ok(None),
         }))
+    }
+
+    /// Makes one write that changes no znode, and returns the health after it as JSON.
+    pub async fn probe(&self) -> Bytes {
+        json(&Ok(self.health(true).await))
     }
 
     async fn chronicle(&self) -> Chronicle {

@@ -52,7 +52,8 @@ impl Recordings {
         for path in paths {
             // One segment fills a capture, so the capture would drop the earlier ones too.
             let (mut lane, mut own_logs) = (Lane::new(filter.clone(), at, MAX_BYTES), Vec::new());
-            let mut problems = replay::watch(path, None, &mut Journaling { lane: &mut lane, logs: &mut own_logs })?;
+            let mut journaling = Journaling { lane: &mut lane, logs: &mut own_logs, sync_timer: Default::default() };
+            let mut problems = replay::watch(path, None, &mut journaling)?;
             lane.finish();
 
             if lanes.iter().any(|other| other.server == lane.server) {

@@ -149,6 +149,9 @@ impl Search {
         if let (None, Some(admin)) = (&identity, self.remote.admin()) {
             identity = Identity::at_admin_port(&admin, IDENTITY_TIMEOUT).await.ok();
         }
-        identity.and_then(|identity| identity.members).into_iter().for_each(|members| self.servers.learn(members));
+        identity
+            .into_iter()
+            .filter(|identity| !identity.is_standalone)
+            .for_each(|identity| self.servers.learn_from(identity));
     }
 }

@@ -1,97 +1,60 @@
-//! The incidents of one server: its own journals, and what the lab has seen of it from outside.
+//! The journals that a server has told.
 
-use super::seen::{Asked, PERIOD, Seen, seen};
-use std::collections::VecDeque;
-use zebu_core::id::{ServerId, Zxid};
-use zebu_live::incidents::{Event, Journal, Load};
-use zebu_server::support::clock::wall_millis;
-
-/// The most processes of one server whose journals are kept.
-const MAX_PROCESSES: usize = 20;
+use std::collections::BTreeMap;
+use zebu_live::incidents::{self, Journal, Load};
 
 /// A smaller difference between two clocks may be the delay of the answer.
 const SAME_CLOCK_MS: i64 = 1000;
 
-/// All journals of a server.
+/// The journal of each process by its start, with the milliseconds that the lab's clock is ahead.
+#[derive(Default)]
 pub(super) struct Journals {
-    /// Oldest first, by the server's clock. Each has the milliseconds that the lab's clock is ahead.
-    own: VecDeque<(Journal, i64)>,
-    sampled: Journal,
-    /// The last sample, with the zxid if it served.
-    last: (Seen, Option<Zxid>),
-    /// The last zxid with which it led.
-    led: Option<Zxid>,
+    processes: BTreeMap<i64, (Journal, i64)>,
+    /// The start of the process that has answered last, and of the last one that has told its earlier ones.
+    present: Option<i64>,
+    complete: Option<i64>,
 }
 
 impl Journals {
-    pub fn new(server: ServerId) -> Journals {
-        Journals {
-            own: VecDeque::new(),
-            sampled: Journal::new(server, wall_millis(), true),
-            last: (Seen::Nothing, None),
-            led: None,
-        }
-    }
-
     /// All journals, by the lab's clock.
     pub fn all(&self) -> Vec<Journal> {
-        let shifted = self.own.iter().cloned().map(|(mut journal, ahead_ms)| {
+        let shifted = |(mut journal, ahead_ms): (Journal, i64)| {
             journal.shift(ahead_ms);
             journal
-        });
-        shifted.chain([self.sampled.clone()]).collect()
-    }
-
-    /// The load after this time has to be fetched. The last period may have been incomplete.
-    pub fn load_known_until_ms(&self) -> i64 {
-        self.own.back().map_or(0, |(own, _)| own.witness.to_ms.saturating_sub(Load::PERIOD_MS))
-    }
-
-    pub fn add_own(&mut self, mut journal: Journal, now_ms: i64) {
-        let is_same_process = |(known, _): &&mut (Journal, i64)| known.witness.from_ms == journal.witness.from_ms;
-        if let Some((known, _)) = self.own.back_mut().filter(is_same_process) {
-            journal.load.merge(&known.load);
-            *known = journal;
-            return;
-        }
-
-        let ahead_ms = now_ms.saturating_sub(journal.witness.to_ms);
-        self.own.push_back((journal, if ahead_ms.saturating_abs() < SAME_CLOCK_MS { 0 } else { ahead_ms }));
-        if self.own.len() > MAX_PROCESSES {
-            self.own.pop_front();
-        }
-    }
-
-    /// A server's own journal tells everything, except that it has died.
-    pub fn add_sample(&mut self, asked: &Asked, at_ms: i64, has_own: bool) {
-        let status = asked.as_ref().and_then(|asked| asked.as_ref().ok()).filter(|_| seen(asked) == Seen::Serving);
-        let (zxid, leading) =
-            (status.map(|status| status.zxid), status.filter(|status| status.role.leads()).map(|status| status.zxid));
-        let (before, zxid_before) = std::mem::replace(&mut self.last, (seen(asked), zxid));
-        let led = std::mem::replace(&mut self.led, leading);
-
-        let (server, stalled_ms) = (self.sampled.witness.server, PERIOD.as_millis() as u32);
-        let is_elected = leading.is_some() && leading.map(Zxid::epoch) != led.map(Zxid::epoch);
-        let event = match (before, seen(asked)) {
-            (Seen::Serving | Seen::NoQuorum, Seen::Down | Seen::Silent) => Some(Event::Unreachable { stalled_ms }),
-            (Seen::Down | Seen::Silent, Seen::Serving) if has_own => Some(Event::Serving { leader: None }),
-            _ if has_own => None,
-            (Seen::Serving, Seen::NoQuorum) => Some(Event::StoppedServing { leader: None, why: None, stalled_ms }),
-            (before, Seen::Serving) if before != Seen::Serving || is_elected => {
-                Some(Event::Serving { leader: leading.map(|zxid| (server, zxid.epoch())) })
-            }
-            _ => None,
         };
-        event.into_iter().for_each(|event| self.sampled.add(at_ms, event));
+        self.processes.values().cloned().map(shifted).collect()
+    }
 
-        if let Some((before, zxid)) = zxid_before.zip(zxid).filter(|_| !has_own) {
-            let written = if before.epoch() == zxid.epoch() {
-                zxid.counter().saturating_sub(before.counter())
-            } else {
-                zxid.counter()
-            };
-            self.sampled.load.add_writes(at_ms, written);
-            self.sampled.witness.to_ms = at_ms;
+    /// The parameters that ask for what is missing. The last period of the load may have been incomplete.
+    pub fn query(&self) -> String {
+        let present = self.present.and_then(|start| self.processes.get(&start)).filter(|_| !self.wants_earlier());
+        match present {
+            Some((own, _)) => format!("load_since_ms={}", own.witness.to_ms.saturating_sub(Load::PERIOD_MS)),
+            None => "earlier".into(),
+        }
+    }
+
+    fn wants_earlier(&self) -> bool {
+        self.present.is_none() || self.complete != self.present
+    }
+
+    /// Takes the answer to [`Journals::query`].
+    pub fn add(&mut self, incidents::Journals { present, earlier }: incidents::Journals, now_ms: i64) {
+        let (start, ahead_ms) = (present.witness.from_ms, now_ms.saturating_sub(present.witness.to_ms));
+        let ahead_ms = if ahead_ms.saturating_abs() < SAME_CLOCK_MS { 0 } else { ahead_ms };
+        self.complete = if self.wants_earlier() { Some(start) } else { self.complete };
+        self.present = Some(start);
+
+        for mut journal in earlier.into_iter().chain([present]) {
+            let (known, _) = self.processes.entry(journal.witness.from_ms).or_insert((journal.clone(), ahead_ms));
+            // The lab may have read more of a process than that has stored.
+            if journal.witness.to_ms > known.witness.to_ms || journal.witness.from_ms == start {
+                journal.load.merge(&known.load);
+                *known = journal;
+            }
+        }
+        while self.processes.len() > Journal::MAX_PROCESSES {
+            self.processes.pop_first();
         }
     }
 }
@@ -99,19 +62,32 @@ impl Journals {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use zebu_core::id::ServerId;
+    use zebu_live::incidents::Event;
+
+    fn process(started_ms: i64, now_ms: i64) -> Journal {
+        let mut journal = Journal::new(ServerId(1), started_ms, false);
+        journal.add(started_ms, Event::Started);
+        journal.witness.to_ms = now_ms;
+        journal
+    }
 
     #[test]
-    fn a_journal_is_replaced_until_its_server_restarts_and_is_moved_to_the_labs_clock() {
-        let (mut journals, late_by) = (Journals::new(ServerId(1)), 300_000);
-        for (started_ms, now_ms) in [(1000, 5000), (1000, 6000), (7000, 8000)] {
-            let mut journal = Journal::new(ServerId(1), started_ms, false);
-            journal.add(started_ms, Event::Started);
-            journal.witness.to_ms = now_ms;
-            journals.add_own(journal, now_ms + late_by);
+    fn each_process_counts_once_and_is_moved_to_the_labs_clock() {
+        let (mut journals, late_by) = (Journals::default(), 300_000);
+        let stored = vec![process(1000, 5500), process(6100, 6200)];
+        for (present, earlier, next) in [
+            (process(1000, 5000), vec![], "load_since_ms=-5000"),
+            (process(1000, 6000), vec![], "load_since_ms=-4000"),
+            (process(7000, 8000), vec![], "earlier"),
+            (process(7000, 9000), stored, "load_since_ms=-1000"),
+        ] {
+            let now_ms = present.witness.to_ms + late_by;
+            journals.add(incidents::Journals { present, earlier }, now_ms);
+            assert_eq!(journals.query(), next);
         }
 
-        let starts: Vec<i64> =
-            journals.all().iter().flat_map(|journal| &journal.entries).map(|entry| entry.at_ms).collect();
-        assert_eq!(starts, [301_000, 307_000]);
+        let times: Vec<_> = journals.all().iter().map(|one| (one.entries[0].at_ms, one.witness.to_ms)).collect();
+        assert_eq!(times, [(301_000, 306_000), (306_100, 306_200), (307_000, 309_000)]);
     }
 }

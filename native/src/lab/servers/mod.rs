@@ -12,6 +12,7 @@ mod access;
 mod discovery;
 mod journals;
 mod remote;
+mod sampled_journal;
 mod sampler;
 mod seen;
 mod source;
@@ -21,13 +22,15 @@ pub use remote::{PATIENCE, Remote, Report, late};
 pub use seen::Seen;
 
 use super::collector::Collector;
+use crate::client::identity::Identity;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::time::Instant;
 use zebu_core::client::HostPort;
 use zebu_core::config::Ensemble;
-use zebu_core::id::{ServerId, Zxid};
+use zebu_core::id::{ServerId, SessionId, Zxid};
+use zebu_core::sim::deployment::Timeouts;
 use zebu_live::incidents::Chronicle;
 
 /// The most servers that are watched. A configuration could name any number.
@@ -46,6 +49,8 @@ pub struct Servers {
 #[derive(Default)]
 struct State {
     members: Option<Ensemble>,
+    /// As far as a server without a stream has told them.
+    timeouts: Option<Timeouts>,
     remotes: BTreeMap<ServerId, Arc<Remote>>,
     /// The addresses that the user gave.
     given: BTreeSet<HostPort>,
@@ -83,11 +88,21 @@ impl Servers {
     /// The incidents that all servers have told, also those that are gone.
     pub fn chronicle(&self) -> Chronicle {
         let remotes: Vec<_> = self.state.lock().remotes.values().cloned().collect();
-        let journals: Vec<_> = remotes.iter().flat_map(|remote| remote.journals.lock().all()).collect();
+        let journals: Vec<_> = remotes.iter().flat_map(|remote| remote.journals()).collect();
 
         let mut chronicle = Chronicle::of(journals.iter());
         chronicle.witnesses.retain(|witness| witness.from_ms < witness.to_ms);
         chronicle
+    }
+
+    /// The members, once a server has told them.
+    pub fn members(&self) -> Option<Ensemble> {
+        self.state.lock().members.clone()
+    }
+
+    /// The sessions with which the lab itself reads znodes.
+    pub fn own_sessions(&self) -> Vec<SessionId> {
+        self.remotes().iter().filter_map(|remote| remote.own_session()).collect()
     }
 
     fn is_member(&self, id: ServerId) -> bool {
@@ -104,6 +119,12 @@ impl Servers {
             tokio::spawn(discovery::run(self.clone(), remote));
         }
         state.remotes.get(&id).cloned()
+    }
+
+    /// Takes what a server has told about its ensemble.
+    fn learn_from(&self, Identity { members, timeouts, .. }: Identity) {
+        timeouts.into_iter().for_each(|timeouts| self.state.lock().timeouts = Some(timeouts));
+        members.into_iter().for_each(|members| self.learn(members));
     }
 
     /// Takes the members that a server has told. A server that is behind may have an old list. Only `conf` and

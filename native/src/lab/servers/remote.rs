@@ -2,9 +2,11 @@
 
 use super::access::Access;
 use super::journals::Journals;
+use super::sampled_journal::SampledJournal;
 use super::seen::Seen;
 use crate::client::admin::{Admin, AdminError};
-use crate::client::{self, Handle, long_four_letter_word};
+use crate::client::contact::Contact;
+use crate::client::{self, Handle, Options, long_four_letter_word};
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use std::sync::Arc;
@@ -12,8 +14,10 @@ use std::time::Duration;
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, timeout};
 use zebu_core::client::{ClientState, HostPort};
-use zebu_core::id::ServerId;
+use zebu_core::id::{ServerId, SessionId};
+use zebu_live::incidents::Journal;
 use zebu_live::unknown::{Known, Unknown};
+use zebu_server::support::clock::wall_millis;
 
 /// How long a server may take for a question of the page.
 pub const PATIENCE: Duration = Duration::from_secs(8);
@@ -30,6 +34,7 @@ pub struct Remote {
     pub(super) access: Arc<Access>,
     pub(super) facts: Mutex<Facts>,
     pub(super) journals: Mutex<Journals>,
+    pub(super) sampled: Mutex<SampledJournal>,
     /// Asks for a sample at once.
     pub(super) wake: Notify,
     session: Mutex<Option<(Handle, Instant)>>,
@@ -46,6 +51,7 @@ pub(super) struct Facts {
     pub is_streaming: bool,
     /// Whether its AdminServer has answered a command for Live; `None` until it was asked.
     pub has_live_commands: Option<bool>,
+    pub lacks_checkup: Arc<Mutex<Option<Instant>>>,
     pub seen: Seen,
     pub leads: bool,
 }
@@ -66,15 +72,15 @@ pub enum Report {
 
 impl Remote {
     pub(super) fn new(id: ServerId, access: Arc<Access>) -> Remote {
-        let (journals, requests) = (Mutex::new(Journals::new(id)), Semaphore::new(MAX_REQUESTS));
         Remote {
             id,
             access,
             facts: Mutex::default(),
-            journals,
+            journals: Mutex::default(),
+            sampled: Mutex::new(SampledJournal::new(id, wall_millis())),
             wake: Notify::new(),
             session: Mutex::default(),
-            requests,
+            requests: Semaphore::new(MAX_REQUESTS),
         }
     }
 
@@ -91,6 +97,34 @@ impl Remote {
     /// Whether [`Remote::command`] works. Otherwise it is an Apache server or an old one, or refuses the user.
     pub fn has_live_commands(&self) -> bool {
         self.facts.lock().has_live_commands == Some(true)
+    }
+
+    /// Its ports, as far as they are known.
+    pub fn contact(&self) -> Contact {
+        let lacks_checkup = self.facts.lock().lacks_checkup.clone();
+        Contact { client: self.client_address(), tls: self.access.tls.clone(), admin: self.admin(), lacks_checkup }
+    }
+
+    /// For how long samples have shown writes that wait at this leader.
+    pub fn stalled_ms(&self) -> Option<u64> {
+        self.sampled.lock().stalled_ms()
+    }
+
+    /// The options of a session with the user's credentials, if the client port is known.
+    pub fn session_options(&self) -> Option<Options> {
+        self.client_address().map(|address| self.access.session(&address))
+    }
+
+    /// Its own journals, and that of the samples.
+    pub(super) fn journals(&self) -> Vec<Journal> {
+        let mut journals = self.journals.lock().all();
+        journals.push(self.sampled.lock().journal.clone());
+        journals
+    }
+
+    /// The lab's session at this server.
+    pub(super) fn own_session(&self) -> Option<SessionId> {
+        self.session.lock().as_ref()?.0.status().session
     }
 
     pub(super) fn set_streaming(&self, is_streaming: bool) {
@@ -151,12 +185,11 @@ impl Remote {
     /// # Errors
     /// The client port is not known.
     pub fn session(&self) -> Known<Handle> {
-        let address = self.client_address().ok_or(Unknown::NoAddress)?;
+        let options = self.session_options().ok_or(Unknown::NoAddress)?;
         let mut session = self.session.lock();
         session.take_if(|(handle, _)| matches!(handle.status().state, ClientState::Closed | ClientState::AuthFailed));
 
-        let (handle, used) =
-            session.get_or_insert_with(|| (client::start(self.access.session(&address)).0, Instant::now()));
+        let (handle, used) = session.get_or_insert_with(|| (client::start(options).0, Instant::now()));
         *used = Instant::now();
         Ok(handle.clone())
     }

@@ -4,7 +4,7 @@ use super::Servers;
 use super::remote::Remote;
 use super::seen::{Asked, PERIOD, Seen, seen};
 use crate::client::admin::AdminError;
-use crate::client::server_status::{Role, ServerStatus, StatusError};
+use crate::client::server_status::{Role, ServerStatus};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{sleep, sleep_until};
@@ -21,7 +21,7 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 const WAIT_FOR_LEADER: Duration = Duration::from_millis(100);
 
 /// A follower is behind if it lacks what the leader had so many rounds ago.
-const ROUNDS_TO_CATCH_UP: u64 = 3;
+const ROUNDS_TO_CATCH_UP: u64 = 1;
 
 /// Runs forever.
 pub(super) async fn run(servers: Servers, remote: Arc<Remote>) {
@@ -29,7 +29,7 @@ pub(super) async fn run(servers: Servers, remote: Arc<Remote>) {
     loop {
         let round = servers.began.elapsed().as_secs();
         let (at_ms, stream_changes) = (wall_millis(), remote.facts.lock().stream_changes);
-        let asked = ask(&remote).await;
+        let (asked, uncommitted) = ask(&servers, &remote).await;
 
         let observation = observe(&servers, &asked, round).await;
         let (seen, leads) = (seen(&asked), matches!(&asked, Some(Ok(status)) if status.role.leads()));
@@ -49,7 +49,7 @@ pub(super) async fn run(servers: Servers, remote: Arc<Remote>) {
             report(&servers, &remote, observation, members);
         }
 
-        update_journals(&remote, &asked, at_ms).await;
+        update_journals(&remote, &asked, uncommitted, at_ms).await;
         remote.close_idle_session();
         let next = servers.began + PERIOD * (u32::try_from(servers.began.elapsed().as_secs()).unwrap_or(0) + 1);
         tokio::select! {
@@ -61,65 +61,51 @@ pub(super) async fn run(servers: Servers, remote: Arc<Remote>) {
 
 fn report(servers: &Servers, remote: &Remote, observation: Observation, members: Option<String>) {
     let mut settings = Settings::default();
-    settings.members = members;
+    (settings.members, settings.timeouts) = (members, servers.state.lock().timeouts);
 
     let step = Step { at: servers.collector.now(), server: remote.id, items: Vec::new() };
     servers.collector.add(step.with(Some(settings)).annexed(Some(Annex::Observation(observation))));
 }
 
 /// Fetches the server's journal. If it has none, the sample has to do.
-async fn update_journals(remote: &Remote, asked: &Asked, at_ms: i64) {
+async fn update_journals(remote: &Remote, asked: &Asked, uncommitted: Option<i64>, at_ms: i64) {
     let is_answering = !matches!(seen(asked), Seen::Nothing | Seen::Down | Seen::Silent);
     if let Some(admin) = remote.admin().filter(|_| is_answering) {
-        let since_ms = remote.journals.lock().load_known_until_ms();
-        let answer = admin.ask(&format!("incidents?load_since_ms={since_ms}"), TIMEOUT).await;
+        let query = remote.journals.lock().query();
+        let answer = admin.ask(&format!("incidents?{query}"), TIMEOUT).await;
         // One late answer doesn't make it another kind of server.
         if !matches!(answer, Err(AdminError::Timeout)) {
             remote.facts.lock().has_live_commands = Some(answer.is_ok());
         }
-        answer.into_iter().for_each(|journal| remote.journals.lock().add_own(journal, wall_millis()));
+        answer.into_iter().for_each(|journal| remote.journals.lock().add(journal, wall_millis()));
     }
 
     let has_own = remote.has_live_commands();
     if seen(asked) == Seen::Down {
         // It may come back as another program.
-        remote.facts.lock().has_live_commands = Some(false);
+        let mut facts = remote.facts.lock();
+        (facts.has_live_commands, facts.lacks_checkup) = (Some(false), Arc::default());
     }
-    remote.journals.lock().add_sample(asked, at_ms, has_own);
+    remote.sampled.lock().add(asked, uncommitted, at_ms, has_own);
 }
 
-/// Tries both ports, and takes the answer that says most.
-async fn ask(remote: &Remote) -> Asked {
-    let mut failures = Vec::new();
-    if let Some(address) = remote.client_address() {
-        match ServerStatus::ask_briefly(address.clone(), remote.access.tls.clone(), TIMEOUT).await {
-            Ok(status) if status.role.leads() => {
-                let sessions = ServerStatus::ask_sessions(address, remote.access.tls.clone(), TIMEOUT).await;
-                return Some(Ok(ServerStatus { sessions, ..status }));
-            }
-            Ok(status) => return Some(Ok(status)),
-            Err(error) => failures.push(error),
-        }
-    }
-
-    if let Some(admin) = remote.admin() {
-        let is_streaming = remote.facts.lock().is_streaming;
-        match admin.status(TIMEOUT).await {
-            Ok(status) if status.role.leads() && !is_streaming => {
-                return Some(Ok(ServerStatus { sessions: admin.sessions(TIMEOUT).await, ..status }));
-            }
-            Ok(status) => return Some(Ok(status)),
-            Err(error) => failures.push(error),
-        }
-    }
-
-    let worth = |error: &StatusError| match seen(&Some(Err(error.clone()))) {
-        Seen::NoQuorum => 3,
-        Seen::Running => 2,
-        Seen::Silent => 1,
-        Seen::Nothing | Seen::Serving | Seen::Down => 0,
+/// Returns the status without what the lab itself causes, and a leader's uncommitted proposals.
+async fn ask(servers: &Servers, remote: &Remote) -> (Asked, Option<i64>) {
+    let contact = remote.contact();
+    let mut status = match contact.status(TIMEOUT).await {
+        Some(Ok(status)) => status,
+        failure => return (failure, None),
     };
-    failures.into_iter().max_by_key(worth).map(Err)
+    let own = u64::from(contact.client.is_some()) + u64::from(remote.own_session().is_some());
+    status.connections = status.connections.saturating_sub(own);
+    if !status.role.leads() || remote.facts.lock().is_streaming {
+        return (Some(Ok(status)), None);
+    }
+
+    // Many servers allow only `srvr`. The figures are then unknown.
+    let counters = contact.counters(TIMEOUT).await.unwrap_or_default();
+    status.sessions = counters.sessions.map(|all| all.saturating_sub(servers.own_sessions().len() as u64));
+    (Some(Ok(status)), counters.uncommitted)
 }
 
 async fn observe(servers: &Servers, asked: &Asked, round: u64) -> Observation {

@@ -168,7 +168,7 @@ impl Source {
         };
 
         self.claim(identity.id, Kind::Client)?;
-        identity.members.into_iter().for_each(|members| self.servers.learn(members));
+        self.servers.learn_from(identity.clone());
         say_error!(
             "{}: server {} is sampled at its client port. For the events of a Zebu server, also use the port in \
              admin.serverPort",
@@ -190,7 +190,7 @@ impl Source {
                 return Some(problem);
             }
             known.is_identified = true;
-            identity.members.into_iter().for_each(|members| self.servers.learn(members));
+            self.servers.learn_from(identity);
         }
         Some(error).filter(|error| !matches!(error, SourceError::NotFound))
     }

@@ -242,6 +242,8 @@ pub enum LiveAction {
     Restart,
     /// Open the deployment of this moment in Explore.
     Explore,
+    /// Make one write, to see whether it reaches the disks.
+    Probe,
     /// The response to a question, or the error that the server sent.
     Answered(Topic, Result<Vec<u8>, String>),
     /// Show this znode in the tree, with its details.

@@ -34,6 +34,8 @@ pub enum View {
     SpaceTime,
     /// The sale of a seat, without any term. Only a lesson can choose it.
     Seat,
+    /// Whether real servers take writes, and a card for each.
+    Health,
     /// The locks and the busiest clients of real servers.
     Applications,
     /// The past hours of real servers.
@@ -58,11 +60,12 @@ impl View {
     ];
 
     /// The views of real servers, in their order. They don't report their disks.
-    pub const LIVE: [View; 10] = [
-        View::Servers,
+    pub const LIVE: [View; 11] = [
+        View::Health,
         View::Tree,
         View::Applications,
         View::Incidents,
+        View::Servers,
         View::Logs,
         View::SpaceTime,
         View::Votes,
@@ -73,7 +76,17 @@ impl View {
 
     /// Whether it shows what only the event stream of a real server has.
     pub fn needs_stream(self) -> bool {
-        !matches!(self, View::Servers | View::Tree | View::Applications | View::Incidents)
+        !(self == View::Servers || self.is_for_operators())
+    }
+
+    /// Whether it is about an ensemble's work, and not about the protocol.
+    pub fn is_for_operators(self) -> bool {
+        self == View::Tree || self.is_page()
+    }
+
+    /// Whether it is a page of Live, and no picture.
+    pub fn is_page(self) -> bool {
+        matches!(self, View::Health | View::Applications | View::Incidents)
     }
 
     /// Its name in scenario files, style rules and the keys of texts.
@@ -92,6 +105,7 @@ impl View {
             View::OneMessage => "one-message",
             View::SpaceTime => "space-time",
             View::Seat => "seat",
+            View::Health => "health",
             View::Applications => "applications",
             View::Incidents => "incidents",
         }
@@ -111,7 +125,7 @@ impl View {
             View::Majorities => !is_commit,
             View::Participants => is_commit,
             View::Promises => is_paxos,
-            View::Applications | View::Incidents => protocol.is_zookeeper(),
+            View::Health | View::Applications | View::Incidents => protocol.is_zookeeper(),
         }
     }
 }

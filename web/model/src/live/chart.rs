@@ -3,7 +3,7 @@
 use crate::charts::{Chart, Series, TimeAxis, Tone};
 use crate::texts::{Key, Texts};
 use std::ops::Range;
-use zebu_live::incidents::{Chronicle, Incident, Kind, Load, Writes};
+use zebu_live::incidents::{Chronicle, Event, Incident, Kind, Load, Writes};
 
 const MAX_COLUMNS: i64 = 240;
 
@@ -24,15 +24,21 @@ impl Past<'_> {
     pub fn chart(&self, clock: &dyn Fn(u64) -> String) -> Chart {
         let (watched, journaled) = (|| self.unwitnessed(false), || self.unwitnessed(true));
         let led = self.outside(self.chronicle.terms.iter().map(|(from, to)| unsigned(*from..*to)).collect());
-        let is_change = |one: &Incident| matches!(one.kind, Kind::Reconfiguration { .. } | Kind::Started(_));
+        let has = |one: &Incident, is_wanted: fn(&Event) -> bool| {
+            one.parts.iter().chain([&one.first]).filter(|entry| is_wanted(&entry.event)).count()
+        };
         let series = vec![
             self.writes(),
             self.syncs(),
             self.incidents("elections", Tone::Bad, watched(), &|one| matches!(one.kind, Kind::Election { .. }).into()),
             self.incidents("lost", Tone::Bad, watched(), &|one| matches!(one.kind, Kind::Lost(_)).into()),
             self.incidents("expired", Tone::Bad, led, &|one| one.expired),
-            self.incidents("slow", Tone::Bad, journaled(), &|one| matches!(one.kind, Kind::SlowSyncs { .. }).into()),
-            self.incidents("changes", Tone::Neutral, journaled(), &|one| is_change(one).into()),
+            self.incidents("slow", Tone::Bad, journaled(), &|one| {
+                has(one, |event| matches!(event, Event::SlowSync { .. }))
+            }),
+            self.incidents("changes", Tone::Neutral, journaled(), &|one| {
+                has(one, |event| matches!(event, Event::Started | Event::Reconfigured { .. }))
+            }),
         ];
         let axis = TimeAxis::new(unsigned(self.span.clone()), self.cursor.max(0).unsigned_abs(), clock);
         Chart { name: self.t.t(Key::PastChart), axis, series }
@@ -53,7 +59,11 @@ impl Past<'_> {
         let rate = |time: Range<i64>, (writes, _): Period| {
             Some(f64::from(writes?) * 1000.0 / (time.end - time.start).max(1000) as f64)
         };
-        let outages = self.shown().filter(|incident| matches!(incident.writes, Writes::Failed | Writes::FailedAtMost));
+        let outages = self.shown().filter(|incident| {
+            incident.least_ms.is_some()
+                || incident.writes == Writes::Failed
+                || incident.kind == Kind::NoLeader && incident.writes != Writes::Unknown
+        });
         let alarms = outages.map(|incident| unsigned(self.time_of(incident))).collect();
         Series { alarms, ..self.load("writes", Tone::Good, &rate, &|rate| format!("{rate:.0}")) }
     }
@@ -119,7 +129,7 @@ impl Past<'_> {
         let found: Vec<&Incident> = self.shown().filter(|incident| count(incident) > 0).collect();
         let least = (self.span.end - self.span.start) / MAX_COLUMNS + 1;
         let column = |incident: &&Incident| {
-            let expiry = incident.first_expiry_ms.filter(|_| key == "expired" && incident.is_outage());
+            let expiry = incident.first_expiry_ms.filter(|_| key == "expired" && incident.kind != Kind::Expiry);
             let time = expiry.map_or_else(|| self.time_of(incident), |at_ms| at_ms..at_ms);
             let start = time.start.min(self.span.end - least);
             (unsigned(start..time.end.max(start + least)), 1.0)

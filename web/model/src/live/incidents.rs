@@ -2,7 +2,7 @@
 
 use crate::texts::{Key, Texts};
 use zebu_core::protocol_event::StandDown;
-use zebu_live::incidents::{Entry, Event, Incident, Kind, Writes};
+use zebu_live::incidents::{Entry, Event, Incident, Kind, Stall, Writes};
 
 /// What kind of incident it was.
 pub fn title(t: &Texts, incident: &Incident) -> String {
@@ -10,6 +10,10 @@ pub fn title(t: &Texts, incident: &Incident) -> String {
         Kind::Election { leader, epoch } => t.fill(Key::IncidentElection, &[("id", leader), ("epoch", epoch)]),
         Kind::NoLeader if incident.writes == Writes::Unknown => t.t(Key::IncidentNoAnswer),
         Kind::NoLeader => t.t(Key::IncidentNoLeader),
+        Kind::Stall => t.t(if incident.to_ms.is_some() { Key::IncidentStall } else { Key::IncidentStalling }),
+        Kind::Lost(id) if incident.parts.iter().any(|part| part.event == Event::Started) => {
+            t.fill(Key::IncidentRestarted, &[("id", id)])
+        }
         Kind::Lost(id) if matches!(incident.first.event, Event::Unreachable { .. }) => {
             t.fill(Key::IncidentUnreachable, &[("id", id)])
         }
@@ -39,6 +43,7 @@ pub fn entry(t: &Texts, entry: &Entry) -> String {
         Event::LearnerJoined(learner) => about(Key::IncidentSawJoined, learner),
         Event::SessionsExpired { .. } => about(Key::IncidentSawExpired, &""),
         Event::SlowSync { took_ms } => about(Key::IncidentSawSlowSync, &length(t, (*took_ms).into())),
+        Event::WritesWaited => about(Key::IncidentSawWaiting, &""),
         Event::Reconfigured { version, .. } => about(Key::IncidentSawReconfigured, version),
     }
 }
@@ -62,15 +67,37 @@ fn stop_key(why: StandDown) -> Key {
 
 /// What it meant for writes. `from` is its start in words, and `now_ms` the end of what is known.
 pub fn writes(t: &Texts, incident: &Incident, from: &str, now_ms: i64) -> String {
-    let key = match (incident.writes, incident.to_ms) {
-        (Writes::LeaderStayed, _) => Key::IncidentWritesStayed,
-        (Writes::Unknown, _) => Key::IncidentWritesUnknown,
-        (Writes::Failed | Writes::FailedAtMost, None) => Key::IncidentWritesFailing,
-        (Writes::Failed, Some(_)) => Key::IncidentWritesFailed,
-        (Writes::FailedAtMost, Some(_)) => Key::IncidentWritesAtMost,
+    let whole_ms = incident.to_ms.unwrap_or(now_ms).saturating_sub(incident.from_ms);
+    let least_ms = incident.least_ms.unwrap_or(whole_ms);
+    let (key, ms) = match (incident.writes, incident.to_ms) {
+        (Writes::LeaderStayed, _) => (Key::IncidentWritesStayed, 0),
+        (Writes::Unknown, _) => (Key::IncidentWritesUnknown, 0),
+        (Writes::Waited, _) if least_ms < whole_ms - Stall::LEAST_MS => (Key::IncidentWritesWaitedOften, least_ms),
+        (Writes::Waited, _) => (Key::IncidentWritesWaited, least_ms),
+        (Writes::Failed | Writes::NoneCommitted | Writes::FailedAtMost, None) => (Key::IncidentWritesFailing, whole_ms),
+        (Writes::Failed, Some(_)) => (Key::IncidentWritesFailed, least_ms),
+        (Writes::NoneCommitted, Some(_)) if least_ms == 0 => (Key::IncidentWritesUnmeasured, 0),
+        (Writes::NoneCommitted, Some(_)) => (Key::IncidentWritesNone, least_ms),
+        (Writes::FailedAtMost, Some(_)) => (Key::IncidentWritesPartlySeen, 0),
     };
-    let time = length(t, incident.to_ms.unwrap_or(now_ms).saturating_sub(incident.from_ms));
+    // A lower bound must not be rounded up.
+    let time = length(t, if ms >= 1000 { ms - ms % 100 } else { ms });
     t.fill(key, &[("time", &time), ("from", &from)])
+}
+
+/// How long a server was away. A sample is late by up to a second.
+pub fn absence(t: &Texts, incident: &Incident) -> String {
+    let Some(ms) = incident.to_ms.map(|to_ms| to_ms.saturating_sub(incident.from_ms)) else {
+        return t.t(Key::PastNotBack);
+    };
+    match incident.first.since_ms {
+        Some(since_ms) => {
+            let late_ms = incident.first.at_ms.saturating_sub(since_ms);
+            let [least, most] = [ms.saturating_sub(late_ms), ms.saturating_add(late_ms)].map(|ms| length(t, ms));
+            t.fill(Key::PastBackBetween, &[("least", &least), ("most", &most)])
+        }
+        None => t.fill(Key::PastBack, &[("time", &length(t, ms))]),
+    }
 }
 
 /// A length of time from milliseconds to hours.

@@ -2,10 +2,8 @@
 
 use std::borrow::Cow;
 use zebu_core::id::ServerId;
-use zebu_core::sim::view::{DisplayState, WorldView};
-use zebu_core::stream::{Mirror, Presence, Unread};
-use zebu_core::wire::notification::ServerState;
-use zebu_live::stopping::{Health, Verdict};
+use zebu_core::sim::view::WorldView;
+use zebu_core::stream::{Mirror, Presence};
 
 /// How much is known about a server. A simulation has no mirror, and knows everything.
 pub fn presence(mirror: Option<&Mirror>, id: ServerId) -> Presence {
@@ -70,36 +68,7 @@ pub fn znode_count(mirror: &Mirror, id: ServerId) -> Option<u64> {
     }
 }
 
-/// Whether the ensemble keeps its quorum without a server.
-pub fn can_stop(mirror: &Mirror, view: &WorldView, id: ServerId) -> Verdict {
-    Verdict::of(id, mirror.ensemble().as_ref(), &|other| health(mirror, view, other))
-}
-
-fn health(mirror: &Mirror, view: &WorldView, id: ServerId) -> Health {
-    let leader = mirror.known_leader().map(|(leader, _)| leader);
-    // A leader with a stream says which servers it has, even those that the lab can't read.
-    let learners = mirror.leader().filter(|(server, _)| Some(server.id) == leader).map(|(_, status)| &status.learners);
-    let is_learner = learners.map(|learners| learners.contains(&id));
-
-    let shown = view.servers.iter().find(|server| server.id == id);
-    let serves = shown.is_some_and(|server| server.serving && !server.paused && server.state != DisplayState::Looking);
-    let sample = mirror.server(id).and_then(|server| server.sample());
-    let is_behind = sample.is_some_and(|sample| sample.is_behind || sample.state == ServerState::Looking);
-    let is_cut_off =
-        mirror.cut.iter().any(|(from, to)| [(Some(*from), *to), (Some(*to), *from)].contains(&(leader, id)));
-
-    match mirror.presence(id) {
-        Presence::Unknown(Unread::NoAnswer) if is_learner != Some(false) => Health::Unknown,
-        Presence::Unknown(_) if Some(id) == leader => Health::Leads,
-        Presence::Unknown(_) => is_learner.map_or(Health::Unknown, |is| if is { Health::Follows } else { Health::Out }),
-        Presence::Streamed | Presence::Sampled if serves && Some(id) == leader => Health::Leads,
-        Presence::Streamed | Presence::Sampled if serves && !is_behind && !is_cut_off && is_learner != Some(false) => {
-            if shown.is_some_and(|server| server.state == DisplayState::Leading) {
-                Health::Out
-            } else {
-                Health::Follows
-            }
-        }
-        Presence::Streamed | Presence::Sampled | Presence::Down => Health::Out,
-    }
+/// Whether any server has had an event stream. Otherwise only their states are known.
+pub fn has_stream(mirror: &Mirror) -> bool {
+    mirror.servers.iter().any(|server| server.summary.is_some())
 }

@@ -4,12 +4,20 @@ use super::branches::Branches;
 use serde::de::DeserializeOwned;
 use std::rc::Rc;
 use zebu_live::applications::Applications;
+use zebu_live::health::Health;
 use zebu_live::incidents::Chronicle;
 use zebu_live::unknown::{Known, Unknown};
 use zebu_live::znodes::Details;
 
+/// The address that makes one write, and then answers about the health. It needs a POST.
+pub const PROBE: &str = "live/probe";
+
+/// After so many milliseconds, for example in a hidden tab, an answer about the health is no longer shown.
+const HEALTH_HOLDS_MS: f64 = 5000.0;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Topic {
+    Health,
     Tree,
     Znode,
     Applications,
@@ -19,7 +27,8 @@ pub enum Topic {
 }
 
 impl Topic {
-    pub const ALL: [Topic; 5] = [Topic::Tree, Topic::Znode, Topic::Applications, Topic::Incidents, Topic::Part];
+    pub const ALL: [Topic; 6] =
+        [Topic::Health, Topic::Tree, Topic::Znode, Topic::Applications, Topic::Incidents, Topic::Part];
 }
 
 /// A question that the screen needs.
@@ -35,6 +44,9 @@ pub type Answer<T> = Option<Known<Rc<T>>>;
 
 #[derive(Default)]
 pub struct Lookups {
+    pub health: Answer<Health>,
+    /// The user has asked for a probe, which has no answer yet.
+    pub is_probing: bool,
     pub tree: Answer<Branches>,
     /// With the address of its question.
     pub znode: (String, Answer<Details>),
@@ -66,6 +78,10 @@ impl Lookups {
             self.forget(topic);
             return None;
         };
+        if topic == Topic::Health && now_ms - request.busy_at > HEALTH_HOLDS_MS {
+            self.health = None;
+        }
+
         let is_due = address != request.address || now_ms - request.busy_at >= every_ms;
         is_due.then(|| {
             *request = Request { address: address.clone(), is_under_way: true, busy_at: now_ms };
@@ -75,6 +91,7 @@ impl Lookups {
 
     fn forget(&mut self, topic: Topic) {
         match topic {
+            Topic::Health => (self.health, self.is_probing) = (None, false),
             Topic::Tree => self.tree = None,
             Topic::Znode => self.znode.1 = None,
             Topic::Applications => self.applications = None,
@@ -96,6 +113,10 @@ impl Lookups {
         }
 
         match topic {
+            Topic::Health => {
+                self.is_probing &= request.address != PROBE;
+                self.health = Some(parse(response).map(Rc::new));
+            }
             Topic::Tree => self.tree = Some(parse(response).and_then(Branches::new).map(Rc::new)),
             Topic::Znode => self.znode = (request.address.clone(), Some(parse(response).map(Rc::new))),
             Topic::Applications => self.applications = Some(parse(response).map(Rc::new)),

@@ -5,7 +5,6 @@ use crate::texts::{Key, Texts, capital};
 use zebu_core::id::ServerId;
 use zebu_core::stream::{Mirror, Presence, Unread};
 use zebu_live::client::Client;
-use zebu_live::stopping::Verdict;
 use zebu_live::unknown::Unknown;
 
 /// The line of figures above the picture. It has only what was observed.
@@ -35,7 +34,6 @@ pub fn figures(t: &Texts, mirror: &Mirror, has_controls: bool) -> String {
     let figures = [
         (Key::LiveFigureWrites, traffic.map(|traffic| traffic.commits.to_string())),
         (Key::LiveFigureCommit, traffic.and_then(|traffic| traffic.commit_us).map(|us| t.duration(us))),
-        (Key::LiveFigureSync, traffic.and_then(|traffic| traffic.sync_us).map(|us| t.duration(us))),
         (Key::LiveFigureSessions, sessions.map(|sessions| sessions.to_string())),
         (Key::LiveFigureZnodes, znodes.map(|znodes| znodes.to_string())),
     ];
@@ -65,20 +63,6 @@ pub fn hearsay(t: &Texts, mirror: &Mirror, id: ServerId) -> Option<String> {
         }
         (None, _) => None,
     }
-}
-
-/// The reason for the answer to "Can I stop this server now?".
-pub fn verdict(t: &Texts, verdict: &Verdict) -> String {
-    let (key, servers) = match verdict {
-        Verdict::Observer => (Key::StopObserver, &[][..]),
-        Verdict::QuorumRemains(ids) => (Key::StopRemains, &ids[..]),
-        Verdict::Election(ids) => (Key::StopElection, &ids[..]),
-        Verdict::Indispensable => (Key::StopIndispensable, &[][..]),
-        Verdict::TooFew(ids) => (Key::StopTooFew, &ids[..]),
-        Verdict::Unread(ids) => (Key::StopUnread, &ids[..]),
-        Verdict::NoMembers => (Key::StopNoMembers, &[][..]),
-    };
-    t.fill(key, &[("servers", &t.servers(servers))])
 }
 
 /// Why something can't be known, and how to change that.

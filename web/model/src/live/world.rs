@@ -59,6 +59,7 @@ impl CapturedWorld {
         // See `texts::captions`.
         let about_stream = |key: Key| TraceEvent::Failure { what: format!("{key} {server}") };
         let is_paused = self.mirror.server(server).is_some_and(|server| server.is_paused);
+        let was_busy = self.mirror.server(server).is_some_and(|server| server.is_running && server.is_summarising);
         Some(match item {
             Item::Started => TraceEvent::Started { server },
             Item::Stopped => TraceEvent::Stopped { server, unsynced: 0, kept: 0 },
@@ -67,7 +68,8 @@ impl CapturedWorld {
             Item::Paused(false) | Item::Silent(false) if is_paused => TraceEvent::Resumed { server },
             Item::Silent(true) if !is_paused => about_stream(Key::LiveEvSilent),
             Item::Summarising(true) => about_stream(Key::LiveEvFlow),
-            Item::Summarising(false) => about_stream(Key::LiveEvCalm),
+            Item::Summarising(false) if was_busy => about_stream(Key::LiveEvCalm),
+            Item::Summarising(false) => return None,
             Item::Gap => about_stream(Key::LiveEvGap),
             Item::Event(what) => TraceEvent::Note { server, what: what.clone() },
             Item::Serving(epoch) => TraceEvent::Serving { server, epoch: *epoch },

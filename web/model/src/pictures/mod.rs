@@ -110,7 +110,7 @@ impl Scene<'_> {
             View::Tree => tree::draw(self),
 
             // The last three scroll, and have their own components.
-            View::Servers | View::SpaceTime | View::Applications | View::Incidents => {
+            View::Servers | View::SpaceTime | View::Health | View::Applications | View::Incidents => {
                 return servers::Stage::still(self).drawing;
             }
             View::Seat => return servers::seat::stage(self).drawing,

@@ -1,10 +1,11 @@
 //! The live mode: following real servers, going back in their time, and asking "what if".
 
-use crate::action::{LiveAction, Panel, TimeAction};
+use crate::action::{LiveAction, Panel, TimeAction, View};
 use crate::history::driver::Driver;
 use crate::history::event_index::Entry;
 use crate::history::timeline::Timeline;
 use crate::live::capture::Capture;
+use crate::live::knowledge;
 use crate::live::lookups::{self, Lookups};
 use crate::live::world::CapturedWorld;
 use crate::state::{Mode, State};
@@ -17,7 +18,7 @@ use std::time::Duration;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::scenario::Setup;
 use zebu_core::sim::command::Command;
-use zebu_core::sim::deployment::Deployment;
+use zebu_core::sim::deployment::{DeployedServer, Deployment, Preset};
 use zebu_core::sim::origin::{Assumption, Moment, MomentError};
 use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::{World, WorldSpec};
@@ -152,6 +153,17 @@ impl State {
         self.timeline.driver().mirror()
     }
 
+    /// Whether the run has events to step through. Real servers that are only sampled have none.
+    pub fn has_events(&self) -> bool {
+        self.mirror().is_none_or(knowledge::has_stream)
+    }
+
+    /// Whether the player is of use. The present of real servers needs it only beside a picture of their events.
+    pub fn has_player(&self) -> bool {
+        let is_now = self.live().is_some_and(Live::is_now);
+        !is_now || (self.has_events() && !self.view_options.view.is_for_operators())
+    }
+
     /// Changes the live mode. Returns whether the page has to be drawn at once.
     pub(super) fn reduce_live(&mut self, action: LiveAction) -> bool {
         match action {
@@ -182,7 +194,11 @@ impl State {
             LiveAction::ShowZnode(path) => self.show_znode(path),
             LiveAction::ShowTime(at_ms) => self.show_time(at_ms),
             LiveAction::Follow => self.follow(),
+            LiveAction::Probe => self.mode.live_mut().into_iter().for_each(|live| live.lookups.is_probing = true),
             LiveAction::Replay => {
+                if self.view_options.view.is_page() {
+                    self.view_options.view = View::Servers;
+                }
                 self.pause();
                 self.seek(self.last_change().unwrap_or(1));
                 self.play();
@@ -210,6 +226,9 @@ impl State {
         let follows = timeline.is_none() || live.follows;
         self.pause();
         self.show(timeline.unwrap_or_else(|| timeline_of(&live)));
+        if live.is_now() {
+            self.view_options.view = View::Health;
+        }
         self.mode = Mode::Live(Box::new(live));
         if follows {
             self.follow();
@@ -240,6 +259,9 @@ impl State {
         live.take_incidents_of_file();
         let is_complete = live.capture.borrow().header.source == Source::Files;
         let connection = if is_complete { Connection::Complete } else { Connection::Open };
+        if live.connection == Connection::Opening && !is_complete {
+            self.view_options.view = View::Health;
+        }
         let has_changed = std::mem::replace(&mut live.connection, connection) != live.connection;
         let origin = live.capture.borrow_mut().origin.take();
         if let Some((origin, settings)) = origin {
@@ -315,7 +337,28 @@ impl State {
         self.menu = None;
     }
 
+    /// Samples have no latencies, so the deployment gets the usual ones.
+    fn explore_sampled_servers(&mut self) {
+        let Some((members, timeouts)) = self.mirror().and_then(|mirror| Some((mirror.ensemble()?, mirror.timeouts())))
+        else {
+            return self.notify(Key::StopNoMembers, Vec::new());
+        };
+
+        let mut deployment = Preset::OneSite.deployment();
+        deployment.servers = DeployedServer::all_of(&members, &deployment.sites[0].name);
+        deployment.timeouts = timeouts.unwrap_or_default();
+        deployment.name = self.texts.t(if timeouts.is_some() { Key::LiveExploreName } else { Key::LiveExploreAssumed });
+        match (deployment.validate(), self.mode.live_mut()) {
+            (Ok(_), Some(live)) => live.to_explore = Some(deployment),
+            (Ok(_), None) => {}
+            (Err(error), _) => self.notify(Key::LiveWhatifFailed, vec![("what", error.to_string())]),
+        }
+    }
+
     fn explore_real_servers(&mut self) {
+        if !self.has_events() {
+            return self.explore_sampled_servers();
+        }
         let Some(moment) = self.mirror().map(Mirror::moment) else { return };
         let valid = |moment: Moment| moment.deployment().validate().map(|_| moment).map_err(MomentError::Deployment);
         match (moment.and_then(valid), self.mode.live_mut()) {

@@ -3,11 +3,12 @@
 use crate::action::view_options::ViewAction;
 use crate::action::{LiveAction, TreeAction, View};
 use crate::live::branches::Branches;
-use crate::live::lookups::{Answer, Question, Topic, escaped};
+use crate::live::lookups::{Answer, PROBE, Question, Topic, escaped};
 use crate::state::State;
 use zebu_core::id::ServerId;
 use zebu_core::stream::Presence;
 use zebu_core::time::Instant;
+use zebu_live::health::Health;
 use zebu_live::znodes::Details;
 
 /// The milliseconds between two answers about what is on the screen.
@@ -31,6 +32,8 @@ impl State {
         let (live, view) = (self.live()?, self.view_options.view);
         let shows = |wanted| view == wanted && live.is_now();
         let (address, every_ms) = match topic {
+            Topic::Health if live.is_now() && live.lookups.is_probing => (PROBE.into(), 0.0),
+            Topic::Health if live.is_now() => ("live/health".into(), OFTEN),
             // A search may take the server seconds.
             Topic::Tree if shows(View::Tree) && self.view_options.tree.query().is_some() => {
                 (self.tree_address()?, f64::INFINITY)
@@ -42,7 +45,7 @@ impl State {
                 ("live/incidents".into(), if view == View::Incidents { OFTEN } else { RARELY })
             }
             Topic::Part => (format!("live/events?at={}", live.to_load?), 0.0),
-            Topic::Tree | Topic::Znode | Topic::Applications | Topic::Incidents => return None,
+            Topic::Health | Topic::Tree | Topic::Znode | Topic::Applications | Topic::Incidents => return None,
         };
         Some(Question { address, every_ms })
     }
@@ -74,6 +77,11 @@ impl State {
     fn znode_address(&self) -> Option<String> {
         let (server, path) = self.view_options.tree.opened.as_ref()?;
         Some(format!("live/znode?server={server}&path={}", escaped(path)))
+    }
+
+    /// The state of the real ensemble, while the page shows the present.
+    pub fn health(&self) -> Option<&Health> {
+        self.live().filter(|live| live.is_now())?.lookups.health.as_ref()?.as_deref().ok()
     }
 
     /// The znodes that were read on demand, while they are wanted.
@@ -127,7 +135,7 @@ impl State {
             live.to_load = Some(at_ms);
             return;
         }
-        self.view_options.choose(ViewAction::Show(View::Servers));
+        self.view_options.choose(ViewAction::Show(if self.has_events() { View::Servers } else { View::Health }));
         self.pause();
         self.seek(moment.unwrap_or(nearest));
     }

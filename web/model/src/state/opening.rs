@@ -126,7 +126,7 @@ impl State {
     pub(super) fn begin(&mut self, setup: Setup, lesson: Option<Lesson>) {
         let name = lesson.as_ref().map(|lesson| lesson.run.name());
         self.view_options.begin(name == self.scenario().map(Run::name) && setup.spec() == self.spec());
-        if matches!(self.view_options.view, View::Applications | View::Incidents) {
+        if self.view_options.view.is_page() {
             self.view_options.view = View::Servers;
         }
 

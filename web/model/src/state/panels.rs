@@ -52,7 +52,8 @@ impl State {
             Panel::Protocol => !self.spec().protocol.is_zookeeper(),
             // A stream has too many gaps for counting or checking.
             Panel::Checks | Panel::Figures => self.live().is_none(),
-            Panel::Server | Panel::Events | Panel::Timeline | Panel::Display => true,
+            Panel::Events | Panel::Timeline => self.has_events(),
+            Panel::Server | Panel::Display => true,
         }
     }
 

@@ -19,16 +19,21 @@ pub struct Props {
     /// The lesson uses [`View::Seat`].
     pub has_seat: bool,
     pub can_follow: bool,
+    /// Without events, real servers have no views of the protocol.
+    pub has_events: bool,
 }
 
 /// The first views as buttons, where the style sheet finds room for them, and all as a list.
 #[component]
-pub fn ViewSwitch(&Props { shown, protocol, has_seat, can_follow }: &Props) -> Html {
+pub fn ViewSwitch(&Props { shown, protocol, has_seat, can_follow, has_events }: &Props) -> Html {
     let Lab { texts, send } = use_lab();
     let usual: &[View] = if texts.is_real { &View::LIVE } else { &View::ALL };
     let offered = move || has_seat.then_some(View::Seat).into_iter().chain(usual.iter().copied());
-    let views =
-        || offered().filter(|view| view.suits(protocol) && (can_follow || *view != View::OneMessage) || *view == shown);
+    let has_subject = |view: &View| {
+        view.suits(protocol) && (can_follow || *view != View::OneMessage) && (has_events || view.is_for_operators())
+    };
+    let views = || offered().filter(|view| has_subject(view) || *view == shown);
+    let has_button = |view: &View| if texts.is_real { view.is_for_operators() } else { FIRST.contains(view) };
     let show = |view| Action::View(ViewAction::Show(view));
 
     // Once somebody has chosen from a list, browsers ignore the attribute `selected`.
@@ -49,9 +54,9 @@ pub fn ViewSwitch(&Props { shown, protocol, has_seat, can_follow }: &Props) -> H
     html! {
         <>
             <div class="view-buttons" role="group" aria-label={texts.t(Key::ViewSwitch)}>
-                { for views().filter(|view| FIRST.contains(view) || texts.is_real).map(|view| html! { <Button label={view.title(&texts)} action={show(view)} pressed={view == shown}/> }) }
+                { for views().filter(has_button).map(|view| html! { <Button label={view.title(&texts)} action={show(view)} pressed={view == shown}/> }) }
             </div>
-            <label class={classes!("view-more", (!FIRST.contains(&shown)).then_some("is-chosen"), texts.is_real.then_some("is-spare"))}>
+            <label class={classes!("view-more", (!has_button(&shown)).then_some("is-chosen"), views().all(|view| has_button(&view)).then_some("is-spare"))}>
                 <span aria-hidden="true">{ texts.t(Key::ViewMore) }</span>
                 <select class="view-list" ref={list} aria-label={texts.t(Key::ViewSwitch)} {onchange}>
                     { for views().map(|view| html! { <option value={view.name()}>{ view.title(&texts) }</option> }) }

@@ -6,7 +6,7 @@ use yew::prelude::*;
 use zebu_core::sim::origin::Assumption;
 use zebu_lab_model::action::view_options::ViewAction;
 use zebu_lab_model::action::{Action, LiveAction, Panel, View};
-use zebu_lab_model::live::{assumptions, incidents, wording as words};
+use zebu_lab_model::live::{assumptions, health, incidents, wording as words};
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::{Connection, Live, WhatIf};
 use zebu_lab_model::texts::Key;
@@ -85,12 +85,8 @@ impl Bar<'_> {
                 let time = browser::live::time_of_day(
                     capture.header.began_ms.wrapping_add_unsigned(self.state.view.at.millis()),
                 );
-                parts.push(if live.is_now() {
-                    line("live-state now", t.t(Key::LiveNow))
-                } else {
-                    line("live-state", time + " UTC")
-                });
-                parts.extend(self.buttons(live, mirror.servers.iter().any(|server| server.summary.is_some())));
+                parts.push(if live.is_now() { self.present() } else { line("live-state", time + " UTC") });
+                parts.extend(self.buttons(live, self.state.has_events()));
                 parts.push(line("live-figures", words::figures(t, mirror, live.has_controls())));
                 parts.extend(self.last_incident(live));
                 parts.extend(live.is_part().then(|| line("live-part", t.t(Key::LivePart))));
@@ -125,6 +121,18 @@ impl Bar<'_> {
         parts
     }
 
+    /// The view of health has the headline itself.
+    fn present(&self) -> Html {
+        let t = &self.state.texts;
+        match self.state.health().filter(|_| self.state.view_options.view != View::Health) {
+            Some(known) => {
+                let (tone, words) = health::headline(t, known);
+                html! { <p class="live-state" data-tone={tone.name()}>{ words }</p> }
+            }
+            None => line("live-state", t.t(Key::LiveNow)),
+        }
+    }
+
     /// Samples have too little for a replay or a simulation.
     fn buttons(&self, live: &Live, has_stream: bool) -> Vec<Html> {
         let is_behind = !live.follows && !live.is_complete();
@@ -133,7 +141,7 @@ impl Bar<'_> {
             (!is_behind && has_stream, "", Key::LiveReplay, LiveAction::Replay),
             (live.is_opened_file, "", Key::LiveClose, LiveAction::Open),
             (has_stream, "", Key::LiveWhatif, LiveAction::WhatIf),
-            (has_stream, "", Key::LiveExplore, LiveAction::Explore),
+            (true, "", Key::LiveExplore, LiveAction::Explore),
         ];
         let offered = buttons.into_iter().filter(|(is_offered, ..)| *is_offered);
         let offered = offered.map(|(_, class, key, action)| self.button(class, key, action));

@@ -13,7 +13,7 @@ use zebu_lab_model::live::chart::Past;
 use zebu_lab_model::live::{incidents, wording as live};
 use zebu_lab_model::state::State;
 use zebu_lab_model::texts::{Key, Texts, capital};
-use zebu_live::incidents::{AFTERMATH_MS, Chronicle, Incident, Kind, Writes};
+use zebu_live::incidents::{AFTERMATH_MS, Chronicle, Entry, Incident, Kind, Writes};
 
 /// The lengths that the chart can zoom to, in minutes.
 const ZOOMS: [i64; 4] = [2, 15, 120, 720];
@@ -134,14 +134,15 @@ fn card(past: &Past<'_>, props: &Props, incident: &Incident, has_cursor: bool) -
         has_cursor && (time.start.saturating_sub(near)..=time.end.saturating_add(near)).contains(&past.cursor);
 
     let first = &incident.first;
-    let sampled = if first.is_sampled { format!(" ({})", t.t(Key::ServerSampled)) } else { String::new() };
-    let mut rows =
-        vec![(Key::PastFirst, format!("{} {}{sampled}", time_of_day(first.at_ms), incidents::entry(t, first)))];
+    let seen = |entry: &Entry| {
+        let since = entry.since_ms.map(|since_ms| format!("{}–", time_of_day(since_ms))).unwrap_or_default();
+        let sampled = if entry.is_sampled { format!(" ({})", t.t(Key::ServerSampled)) } else { String::new() };
+        format!("{since}{} {}{sampled}", time_of_day(entry.at_ms), incidents::entry(t, entry))
+    };
+    let mut rows = vec![(Key::PastFirst, seen(first))];
+    rows.extend(incident.parts.iter().map(|part| (Key::PastAlso, seen(part))));
     if let Kind::Lost(_) = incident.kind {
-        let length = incident
-            .to_ms
-            .map(|to| t.fill(Key::PastBack, &[("time", &incidents::length(t, to.saturating_sub(time.start)))]));
-        rows.push((Key::PastEnd, length.unwrap_or_else(|| t.t(Key::PastNotBack))));
+        rows.push((Key::PastEnd, incidents::absence(t, incident)));
     }
     let (expired, count) = past.chronicle.expired_with(incident);
     if !matches!(incident.kind, Kind::Started(_)) {
@@ -150,7 +151,7 @@ fn card(past: &Past<'_>, props: &Props, incident: &Incident, has_cursor: bool) -
     }
 
     html! {
-        <li class={classes!(incident.is_outage().then_some("is-grave"), is_chosen.then_some("is-chosen"))} data-from={incident.from_ms.to_string()}>
+        <li class={classes!((incident.writes != Writes::LeaderStayed).then_some("is-grave"), is_chosen.then_some("is-chosen"))} data-from={incident.from_ms.to_string()}>
             <header>
                 <h3>{ incidents::title(t, incident) }</h3>
                 <time>{ date_and_time(incident.at_ms()) }</time>

@@ -1,7 +1,8 @@
-//! What only Live has: the views of applications and incidents, and the facts of real servers and znodes.
+//! What only Live has: the views of health, applications and incidents, and the facts of real servers and znodes.
 
 pub mod applications;
 pub mod bar;
+pub mod health;
 pub mod incidents;
 pub mod requests;
 pub mod server;

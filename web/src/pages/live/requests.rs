@@ -6,6 +6,7 @@ use gloo_timers::callback::Timeout;
 use yew::Callback;
 use zebu_core::sim::command::Command;
 use zebu_lab_model::action::{Action, LiveAction};
+use zebu_lab_model::live::lookups::PROBE;
 use zebu_lab_model::route::Route;
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::{Connection, Live};
@@ -38,7 +39,7 @@ impl Requests {
         }
         for (topic, address) in state.due_questions(browser::clock()) {
             let answered = self.send.reform(move |response| Action::Live(LiveAction::Answered(topic, response)));
-            browser::live::request(&address, None, answered);
+            browser::live::request(&address, (address == PROBE).then_some(""), answered);
         }
 
         let Some(live) = state.live_mut() else { return };

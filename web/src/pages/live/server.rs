@@ -5,27 +5,31 @@ use yew::prelude::*;
 use zebu_core::id::ServerId;
 use zebu_core::sim::view::ServerView;
 use zebu_core::stream::{Mirror, Presence, Sample};
-use zebu_lab_model::live::{knowledge, wording as live};
+use zebu_lab_model::live::{health, knowledge, wording as live};
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::Live;
 use zebu_lab_model::texts::states::state_key;
 use zebu_lab_model::texts::{Key, Texts};
-use zebu_live::stopping::{Answer, Verdict};
+use zebu_live::health::{Answer, Verdict};
 
 /// The answer to "Can I stop this server now?". A server that is down has none.
-pub fn can_stop(state: &State, mirror: &Mirror, id: ServerId) -> Html {
+fn can_stop(state: &State, mirror: &Mirror, id: ServerId) -> Html {
     let (t, is_now) = (&state.texts, state.live().is_some_and(Live::is_now));
     if mirror.presence(id) == Presence::Down {
         return Html::default();
     }
 
     // Another server may have failed since the moment of the picture.
-    let verdict = is_now.then(|| knowledge::can_stop(mirror, &state.view, id));
-    let answer = verdict.as_ref().map_or(Answer::Unknown, Verdict::answer).name();
-    let reason = verdict.map_or_else(|| t.t(Key::StopNotNow), |verdict| live::verdict(t, &verdict));
+    let verdict = state.health().and_then(|health| health.server(id)).map(|server| &server.verdict);
+    let answer = verdict.map_or(Answer::Unknown, Verdict::answer).name();
+    let reasons = match verdict {
+        Some(verdict) => health::verdict(t, verdict),
+        None => vec![t.t(if is_now { Key::HealthChecking } else { Key::StopNotNow })],
+    };
     html! {
         <p class="can-stop" data-testid="can-stop" data-answer={answer}>
-            { t.t(Key::StopQuestion) }{ " " }<b>{ t.named(&format!("stop.{answer}")) }</b>{ " " }<span>{ reason }</span>
+            { t.t(Key::StopQuestion) }{ " " }<b>{ t.named(&format!("stop.{answer}")) }</b>
+            { for reasons.into_iter().map(|reason| html! { <>{ " " }<span>{ reason }</span></> }) }
         </p>
     }
 }

@@ -15,7 +15,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Instant;
 use zebu_live::applications::{Activity, Clients};
-use zebu_live::incidents::Journal;
+use zebu_live::incidents::{Journal, Journals};
 use zebu_protocol::id::SessionId;
 use zebu_protocol::server::ReadStore as _;
 use zebu_protocol::tree::path;
@@ -122,7 +122,12 @@ impl Call {
             Command::Activity => ACLS.run(context, move |_| success(name, &activity(&attempt))).await,
             Command::Incidents => {
                 let since_ms = query.number("load_since_ms", 0)?;
-                QUICK.run(context, move |context| success(name, &journal(context, since_ms))).await
+                let wants_earlier = query.0.contains_key("earlier");
+                let answer = move |context: &ServerContext| {
+                    let earlier = if wants_earlier { context.journal_file.earlier().to_vec() } else { Vec::new() };
+                    success(name, &Journals { present: journal(context, since_ms), earlier })
+                };
+                QUICK.run(context, answer).await
             }
             Command::SessionClients => {
                 let sessions = query.sessions()?;
@@ -167,9 +172,9 @@ fn activity(attempt: &Attempt) -> Activity {
 
 fn journal(context: &ServerContext, load_since_ms: i64) -> Journal {
     let log = context.incidents.lock();
-    let Journal { witness, entries, load, terms } = log.journal();
-    let mut journal =
-        Journal { witness: *witness, entries: entries.clone(), load: load.since(load_since_ms), terms: terms.clone() };
+    let Journal { witness, entries, load, terms, stalls, is_stalled } = log.journal();
+    let (entries, load, terms, stalls) = (entries.clone(), load.since(load_since_ms), terms.clone(), stalls.clone());
+    let mut journal = Journal { witness: *witness, entries, load, terms, stalls, is_stalled: *is_stalled };
     drop(log);
 
     // The reader compares its clock with this one.

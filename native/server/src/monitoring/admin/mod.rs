@@ -35,6 +35,7 @@ use sites::Sites;
 use std::collections::HashMap;
 use std::sync::Arc;
 use tracing::{info, warn};
+use zebu_live::checkup;
 
 /// Serves the commands forever. If the port can't be opened, the server logs that and runs without AdminServer, like
 /// Apache's.
@@ -96,6 +97,9 @@ async fn respond(routes: &Routes, request: Request) -> Response<Body> {
     let caller = Caller::of(&request, &context.cfg);
     if name == events::NAME {
         return events.respond(&query, caller).await;
+    }
+    if name == checkup::COMMAND {
+        return response::success(&name, &context.checkup().await);
     }
     if let Some(call) = live::Call::named(&name) {
         return call.respond(context, &query, caller).await;

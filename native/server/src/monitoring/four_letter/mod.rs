@@ -16,6 +16,7 @@ use crate::monitoring::introspection::NOT_SERVING;
 use crate::monitoring::introspection::background::{DISK, QUICK, SLOW};
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use zebu_live::checkup;
 use zebu_protocol::effect::Serving;
 use zebu_protocol::id::ClientConnId;
 
@@ -24,7 +25,7 @@ const TELNET_CLOSE: &[u8; 4] = b"\xff\xf4\xff\xfd";
 
 /// Whether these four bytes are a word. Otherwise they are the length of a frame.
 pub fn is_word(bytes: [u8; 4]) -> bool {
-    bytes == *TELNET_CLOSE || WORDS.iter().any(|word| *word.as_bytes() == bytes)
+    bytes == *TELNET_CLOSE || bytes == checkup::WORD.as_bytes() || WORDS.iter().any(|word| *word.as_bytes() == bytes)
 }
 
 /// Whether an argument of eight bytes has to be awaited. A word that is not allowed is refused without it.
@@ -41,6 +42,10 @@ pub async fn answer(
 ) -> String {
     // Only telnet's close is not valid text. It gets no response.
     let Ok(word) = std::str::from_utf8(&word) else { return String::new() };
+    // Like `srvr`, it is always allowed: scripts that restart servers need it.
+    if word == checkup::WORD {
+        return serde_json::to_string(&context.checkup().await).unwrap_or_default() + "\n";
+    }
     if !context.cfg.whitelist.contains(word) {
         return format!("{word} is not executed because it is not in the whitelist.\n");
     }
@@ -85,12 +90,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_apaches_words_are_recognised() {
+    fn only_apaches_words_and_hlth_are_recognised() {
         for word in WORDS {
             let bytes = word.as_bytes().first_chunk::<4>().copied();
             assert!(bytes.is_some_and(is_word), "{word}");
         }
-        assert!(WORDS.is_sorted() && is_word(*TELNET_CLOSE));
+        assert!(WORDS.is_sorted() && is_word(*TELNET_CLOSE) && is_word(*b"hlth"));
         for other in [*b"orst", *b"RUOK", [0, 0, 0, 44], [0; 4]] {
             assert!(!is_word(other), "{other:?}");
         }

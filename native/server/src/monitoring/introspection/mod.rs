@@ -3,6 +3,7 @@
 
 pub mod background;
 pub mod changes;
+mod checkup;
 pub mod configuration;
 pub mod connections;
 mod disk_space;

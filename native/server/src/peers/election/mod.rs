@@ -159,6 +159,23 @@ impl Election {
     pub fn moved_to(&self, id: ServerId) -> Option<String> {
         self.peers.get(id)?.moved_to()
     }
+
+    /// A way to try the ports of the peers.
+    pub fn link_check(&self) -> LinkCheck {
+        LinkCheck(self.peers.clone())
+    }
+}
+
+/// Tries whether the ports of other servers can be reached. It sends nothing, so neither core notices it.
+#[derive(Clone)]
+pub struct LinkCheck(Arc<Peers>);
+
+impl LinkCheck {
+    /// Tries the election port of a peer, and its quorum port if that is given. `None` for Apache's server, which would
+    /// log a warning each time.
+    pub async fn reaches(self, id: ServerId, quorum_port: Option<u16>) -> Option<bool> {
+        self.0.get(id)?.can_be_reached(quorum_port, &self.0.rules).await
+    }
 }
 
 /// The first message on a connection that this server opens.

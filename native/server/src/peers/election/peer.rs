@@ -42,6 +42,9 @@ const CALL_BACK_FACTOR: u32 = 3;
 /// The pause before connecting to a peer that has refused the last connection because of TLS or SASL.
 const PAUSE_AFTER_REFUSAL: Duration = Duration::from_millis(200);
 
+/// How long a check of a link waits. TCP repeats a lost attempt after a second.
+const CHECK_TIMEOUT: Duration = Duration::from_millis(1500);
+
 /// Receives inputs for the core: new connections, notifications and refused connections.
 pub type Deliver = dyn Fn(Input) + Send + Sync;
 
@@ -91,6 +94,8 @@ struct Slot {
     connections: u64,
     /// Whether a connection ended because of TLS or SASL, and no notification has arrived since.
     was_refused: bool,
+    /// Whether its last notification lacked the comment lines that Zebu puts before the members.
+    is_apache: bool,
 }
 
 impl Slot {
@@ -166,6 +171,27 @@ impl Peer {
             Some(connection) => connection.wake.notify_one(),
             None => self.wake.notify_one(),
         }
+    }
+
+    /// Whether it accepts connections at its election port, and at this one. `None` if it is Apache's server.
+    pub async fn can_be_reached(&self, quorum_port: Option<u16>, rules: &Rules) -> Option<bool> {
+        let Slot { is_apache, was_refused, .. } = *self.slot.lock();
+        if is_apache {
+            return None;
+        }
+
+        let election = {
+            let places = self.places.lock();
+            places.moved().unwrap_or(&places.listed).clone()
+        };
+        let quorum = quorum_port.map(|port| Place { port, ..election.clone() });
+        let accepts = async |place: Option<Place>| match place {
+            Some(place) => {
+                matches!(timeout(CHECK_TIMEOUT, place.connect(rules.preference, CHECK_TIMEOUT)).await, Ok(Ok(_)))
+            }
+            None => true,
+        };
+        Some(!was_refused && tokio::join!(accepts(Some(election)), accepts(quorum)) == (true, true))
     }
 
     /// Ends its connection.
@@ -385,6 +411,7 @@ impl Peer {
                         if std::mem::take(&mut slot.was_refused) {
                             self.reach.succeeded();
                         }
+                        slot.is_apache = !note.config.starts_with('#');
                         if slot.is_current(number) {
                             deliver(Input::Notification { from: self.id, notification: note });
                         }

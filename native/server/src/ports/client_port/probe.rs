@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use zebu_protocol::id::ClientConnId;
 
 /// The words of probes and scrapers. They change nothing, and are cheap to answer.
-const WORDS: [&[u8; 4]; 6] = [b"conf", b"isro", b"mntr", b"ruok", b"srvr", b"stat"];
+const WORDS: [&[u8; 4]; 7] = [b"conf", b"hlth", b"isro", b"mntr", b"ruok", b"srvr", b"stat"];
 
 /// How long a probe may take to send its word, and to read the answer.
 const PATIENCE: Duration = Duration::from_secs(2);

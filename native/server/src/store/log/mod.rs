@@ -225,6 +225,11 @@ impl LogWriter {
         Ok(synced)
     }
 
+    /// The first transaction of the file that records are appended to.
+    pub fn open_file(&self) -> Option<Zxid> {
+        self.file.as_ref().map(|log| log.first)
+    }
+
     /// Whether everything in the file is durable, but the seal is missing.
     pub fn wants_seal(&self) -> bool {
         self.file.as_ref().is_some_and(|log| !log.sealed && log.encoder.seal().is_some())

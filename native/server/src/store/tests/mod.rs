@@ -109,6 +109,7 @@ impl Disk {
     }
 
     fn settings(&self) -> Settings {
+        let backlog = Arc::new(super::backlog::DiskBacklog::new(Duration::from_secs(60)));
         Settings {
             snapshot_dir: self.dir(),
             log_dir: self.dir(),
@@ -119,7 +120,8 @@ impl Disk {
             fsync_warning: Duration::from_secs(60),
             metrics: Arc::new(Metrics::new()),
             membership: None,
-            backlog: Arc::new(super::backlog::DiskBacklog::new(Duration::from_secs(60))),
+            check: Arc::new(super::disk_check::DiskCheck::new(self.dir(), self.dir(), false, backlog.clone())),
+            backlog,
         }
     }
 

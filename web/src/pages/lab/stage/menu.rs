@@ -43,8 +43,6 @@ pub struct Props {
     pub timed_faults: Html,
     /// What a puzzle offers in place of the usual content.
     pub puzzle_moves: Option<Html>,
-    /// What is known only about a real server.
-    pub real: Html,
 }
 
 #[component]
@@ -80,7 +78,6 @@ pub fn Menu(props: &Props) -> Html {
                 { title(t, props) }
                 <Button class="icon-only tiny ghost" label={t.t(Key::CommandClose)} action={Action::Menu(None)}>{ icons::close() }</Button>
             </p>
-            { props.real.clone() }
             { props.puzzle_moves.clone().unwrap_or(inside) }
             { props.timed_faults.clone() }
         </div>

@@ -1,0 +1,113 @@
+//! Why a server doesn't count for a quorum.
+
+use serde::{Deserialize, Serialize};
+use std::fmt;
+use zebu_protocol::id::ServerId;
+
+/// Something that is wrong with a server, or that could not be checked.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Concern {
+    /// Its port refuses connections.
+    Down,
+    NoLeader,
+    /// It doesn't get the leader's transactions in time, or leads an old epoch.
+    Behind,
+    LeaderSilent,
+    /// It leads, and writes have been waiting for at least so many milliseconds.
+    WritesWait(u64),
+    /// A write has not reached its disk within so many milliseconds.
+    DiskWaits(u64),
+    DiskFull,
+    DiskFails,
+    LacksFiles,
+    CannotReach(ServerId),
+    /// It has these voters, and other servers have others.
+    OtherVoters(Vec<ServerId>),
+
+    /// No address of it is known.
+    NotFound,
+    NoAnswer,
+    /// This four-letter word is disabled.
+    Disabled(String),
+    /// It has no figures about its disk.
+    NoFigures,
+    /// It can't check its disk by itself, and nobody has written.
+    NoRecentWrite,
+    /// It can't check whether it reaches the other followers.
+    LinksUnchecked,
+}
+
+/// A concern, and whose it is.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Finding {
+    pub server: ServerId,
+    pub concern: Concern,
+}
+
+impl Concern {
+    /// Whether something is known to be wrong. Otherwise it could not be checked.
+    pub fn is_fault(&self) -> bool {
+        match self {
+            Concern::Down
+            | Concern::NoLeader
+            | Concern::Behind
+            | Concern::LeaderSilent
+            | Concern::WritesWait(_)
+            | Concern::DiskWaits(_)
+            | Concern::DiskFull
+            | Concern::DiskFails
+            | Concern::LacksFiles
+            | Concern::CannotReach(_)
+            | Concern::OtherVoters(_) => true,
+            Concern::NotFound
+            | Concern::NoAnswer
+            | Concern::Disabled(_)
+            | Concern::NoFigures
+            | Concern::NoRecentWrite
+            | Concern::LinksUnchecked => false,
+        }
+    }
+
+    /// What to do about one that could not be checked, on the command line.
+    pub(super) fn remedy(&self) -> Option<String> {
+        Some(match self {
+            Concern::NotFound => "List the client address of each server".into(),
+            Concern::NoAnswer => "Check the servers that don't answer, or raise --timeout".into(),
+            Concern::Disabled(word) => format!("Add {word} to 4lw.commands.whitelist"),
+            Concern::NoFigures => "Check those disks yourself; ZooKeeper has the figures since 3.6".into(),
+            Concern::NoRecentWrite => "Add --probe to test with one write, which changes no znode".into(),
+            Concern::LinksUnchecked => "Check yourself that they reach each other's election and quorum ports".into(),
+            _ => return None,
+        })
+    }
+}
+
+impl fmt::Display for Finding {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (id, seconds) = (self.server, |ms: &u64| *ms as f64 / 1000.0);
+        match &self.concern {
+            Concern::Down => write!(f, "server {id} is down"),
+            Concern::NoLeader => write!(f, "server {id} has no leader"),
+            Concern::Behind => write!(f, "server {id} doesn't keep up with the leader"),
+            Concern::LeaderSilent => write!(f, "server {id} hears nothing from its leader"),
+            Concern::WritesWait(ms) => write!(f, "writes have waited at leader {id} for {:.1} s", seconds(ms)),
+            Concern::DiskWaits(ms) => write!(f, "a write has waited {:.1} s for the disk of server {id}", seconds(ms)),
+            Concern::DiskFull => write!(f, "the disk of server {id} is full"),
+            Concern::DiskFails => write!(f, "server {id} can't write to its disk (see its log)"),
+            Concern::LacksFiles => write!(f, "server {id} has lost files (see its log)"),
+            Concern::CannotReach(other) => write!(f, "server {id} can't reach server {other}"),
+            Concern::OtherVoters(ids) => write!(f, "server {id} has the voters {}", listed(ids)),
+            Concern::NotFound => write!(f, "the address of server {id} is unknown"),
+            Concern::NoAnswer => write!(f, "server {id} doesn't answer"),
+            Concern::Disabled(word) => write!(f, "server {id} doesn't allow {word}"),
+            Concern::NoFigures => write!(f, "server {id} has no figures about its disk"),
+            Concern::NoRecentWrite => write!(f, "no write was seen to reach the disk of server {id}"),
+            Concern::LinksUnchecked => write!(f, "server {id} can't tell whether it reaches the other followers"),
+        }
+    }
+}
+
+pub(super) fn listed(ids: &[ServerId]) -> String {
+    ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
+}

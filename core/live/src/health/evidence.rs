@@ -1,0 +1,289 @@
+//! Judges an ensemble by what was found out about its servers.
+
+use super::{Concern, Finding, Health, ServerHealth, Verdict, WriteState};
+use crate::checkup::{Checkup, Disk, Voters};
+use std::collections::BTreeMap;
+use zebu_protocol::collections::BTreeSet;
+use zebu_protocol::config::Ensemble;
+use zebu_protocol::id::ServerId;
+
+/// Failures beyond this number are not tried.
+const MAX_SPARE: usize = 5;
+
+/// What was found out about one server.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Examined {
+    /// It leads the newest epoch.
+    pub leads: bool,
+    pub concerns: Vec<Concern>,
+    /// The members by its own configuration.
+    pub members: Vec<Ensemble>,
+    /// Whether it reaches each other voter, as far as it has tried.
+    pub reaches: BTreeMap<ServerId, bool>,
+    pub sync_us: Option<u64>,
+}
+
+/// What was found out about an ensemble.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Evidence {
+    /// The members as they are known besides the servers' own lists.
+    pub members: Option<Ensemble>,
+    pub servers: BTreeMap<ServerId, Examined>,
+    /// Whether a write was committed just now.
+    pub has_committed: bool,
+}
+
+/// How to count what could not be checked.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Doubt {
+    Against,
+    InFavour,
+}
+
+type Servers = BTreeSet<ServerId>;
+
+impl From<Concern> for Examined {
+    fn from(concern: Concern) -> Examined {
+        Examined { concerns: vec![concern], ..Examined::default() }
+    }
+}
+
+impl From<&Checkup> for Examined {
+    fn from(checkup: &Checkup) -> Examined {
+        let disk = match checkup.disk {
+            Disk::Works => None,
+            Disk::Waits(ms) => Some(Concern::DiskWaits(ms)),
+            Disk::Full => Some(Concern::DiskFull),
+            Disk::Fails => Some(Concern::DiskFails),
+            Disk::LacksFiles => Some(Concern::LacksFiles),
+        };
+        let members: Option<Vec<Ensemble>> = checkup.voters.iter().map(Voters::ensemble).collect();
+        let concerns = [
+            disk,
+            checkup.is_leader_silent.then_some(Concern::LeaderSilent),
+            checkup.stalled_ms.map(Concern::WritesWait),
+            (checkup.is_busy || members.is_none()).then_some(Concern::NoAnswer),
+        ];
+
+        let tried = |ids: &[ServerId], is_reached| ids.iter().map(|id| (*id, is_reached)).collect::<Vec<_>>();
+        Examined {
+            leads: false,
+            concerns: concerns.into_iter().flatten().collect(),
+            members: members.unwrap_or_default(),
+            reaches: [tried(&checkup.reached, true), tried(&checkup.unreached, false)].concat().into_iter().collect(),
+            sync_us: checkup.sync_us,
+        }
+    }
+}
+
+impl Evidence {
+    /// Judges whether writes can go on without a server.
+    pub fn can_stop(&self, server: ServerId) -> Verdict {
+        let voters = self.voters();
+        if voters.is_empty() {
+            return Verdict::NoMembers;
+        }
+        let others: Servers = voters.iter().copied().filter(|id| *id != server).collect();
+
+        if self.quorum_in(&others, Doubt::InFavour).is_none() {
+            let is_hopeless = self.lists().all(|list| !list.has_quorum(&others));
+            return if is_hopeless { Verdict::Indispensable } else { Verdict::TooFew(self.faults(&others)) };
+        }
+        if !voters.contains(&server) {
+            return Verdict::Observer;
+        }
+
+        match self.quorum_in(&others, Doubt::Against) {
+            Some(quorum) if self.leader().is_some_and(|leader| quorum.contains(&leader)) => {
+                Verdict::QuorumRemains(quorum.into_iter().collect())
+            }
+            Some(quorum) => Verdict::Election(quorum.into_iter().collect()),
+            None => Verdict::Unchecked(self.doubts(&others)),
+        }
+    }
+
+    /// The state of the ensemble and of each server.
+    pub fn health(&self) -> Health {
+        let of_server = |(id, examined): (&ServerId, &Examined)| {
+            let mut concerns = self.concerns(*id);
+            concerns.extend(self.broken_links(*id, &self.counted(&self.voters(), Doubt::InFavour)));
+            concerns.extend(self.other_voters(*id));
+            ServerHealth { server: *id, concerns, sync_us: examined.sync_us, verdict: self.can_stop(*id) }
+        };
+        Health {
+            writes: self.writes(),
+            spare: self.spare(Doubt::Against),
+            spare_at_most: self.spare(Doubt::InFavour),
+            servers: self.servers.iter().map(of_server).collect(),
+        }
+    }
+
+    fn writes(&self) -> WriteState {
+        let waited = self
+            .leader()
+            .into_iter()
+            .flat_map(|leader| self.concerns(leader))
+            .find_map(|concern| if let Concern::WritesWait(ms) = concern { Some(ms) } else { None });
+        if let Some(ms) = waited {
+            return WriteState::Wait(ms);
+        }
+
+        let voters = self.voters();
+        let is_unread = |id: &ServerId| self.concerns(*id).iter().any(|concern| !concern.is_fault());
+        match self.leader() {
+            None if voters.is_empty() || voters.iter().any(is_unread) && self.spare(Doubt::InFavour).is_some() => {
+                WriteState::Unknown
+            }
+            None => WriteState::Fail,
+            Some(_) if self.has_committed => WriteState::Succeed,
+            Some(_) if self.with_leader(&self.counted(&voters, Doubt::Against)).is_some() => WriteState::Ready,
+            Some(_) if self.spare(Doubt::InFavour).is_none() && !self.has_only_latent_faults() => WriteState::Fail,
+            Some(_) => WriteState::Unknown,
+        }
+    }
+
+    /// A server with a full disk or without its files may still log some writes, and other lists only matter in an
+    /// election.
+    fn has_only_latent_faults(&self) -> bool {
+        let is_latent = |concern: &Concern| {
+            matches!(concern, Concern::DiskFull | Concern::DiskFails | Concern::LacksFiles) || !concern.is_fault()
+        };
+        let Some(leader) = self.leader() else { return false };
+        let may_work =
+            |id: &ServerId| self.concerns(*id).iter().all(is_latent) && self.link(leader, *id) != Some(false);
+        let working = self.voters().into_iter().filter(may_work).collect();
+        self.lists().any(|list| list.has_quorum(&working))
+    }
+
+    fn spare(&self, doubt: Doubt) -> Option<usize> {
+        let counted = self.counted(&self.voters(), doubt);
+        (0..=MAX_SPARE).take_while(|failures| self.survives(&counted, *failures, None, doubt)).last()
+    }
+
+    /// Whether these servers keep a quorum without any `failures` of those after `after`.
+    fn survives(&self, servers: &Servers, failures: usize, after: Option<ServerId>, doubt: Doubt) -> bool {
+        let Some(fewer) = failures.checked_sub(1) else { return self.quorum_in(servers, doubt).is_some() };
+        let mut next = servers.iter().filter(|id| Some(**id) > after);
+        next.all(|id| self.survives(&without(servers, *id), fewer, Some(*id), doubt))
+    }
+
+    /// Servers among these that can commit: with the present leader, or else after an election.
+    fn quorum_in(&self, servers: &Servers, doubt: Doubt) -> Option<Servers> {
+        let counted = self.counted(servers, doubt);
+        let has_tried = |id: &ServerId| self.servers.get(id).is_some_and(|server| !server.reaches.is_empty());
+        let electors = counted.iter().copied().filter(|id| doubt == Doubt::InFavour || has_tried(id));
+        self.with_leader(&counted).or_else(|| self.connected(electors.collect(), doubt))
+    }
+
+    /// A follower that keeps up has shown that it reaches its leader.
+    fn with_leader(&self, counted: &Servers) -> Option<Servers> {
+        let leader = self.leader().filter(|leader| counted.contains(leader))?;
+        let quorum = counted.iter().copied().filter(|id| self.link(leader, *id) != Some(false)).collect();
+        self.is_quorum(&quorum).then_some(quorum)
+    }
+
+    /// A quorum in which each server reaches each other one.
+    fn connected(&self, servers: Servers, doubt: Doubt) -> Option<Servers> {
+        if !self.is_quorum(&servers) {
+            return None;
+        }
+
+        let mut pairs = servers.iter().flat_map(|a| servers.range(..*a).map(move |b| (*a, *b)));
+        match pairs.find(|(a, b)| !self.link(*a, *b).unwrap_or(doubt == Doubt::InFavour)) {
+            Some((a, b)) => [a, b].into_iter().find_map(|id| self.connected(without(&servers, id), doubt)),
+            None => Some(servers),
+        }
+    }
+
+    /// Whether two servers reach each other; `None` unless both have tried, or one has failed.
+    fn link(&self, a: ServerId, b: ServerId) -> Option<bool> {
+        let tried = |from, to| self.servers.get(&from)?.reaches.get(&to).copied();
+        match (tried(a, b), tried(b, a)) {
+            (Some(false), _) | (_, Some(false)) => Some(false),
+            (forth, back) => forth.and(back),
+        }
+    }
+
+    /// While the servers' lists differ, an election needs a quorum of each.
+    fn is_quorum(&self, servers: &Servers) -> bool {
+        !servers.is_empty() && self.lists().all(|list| list.has_quorum(servers))
+    }
+
+    fn lists(&self) -> impl Iterator<Item = &Ensemble> {
+        let own = self.servers.values().flat_map(|server| &server.members);
+        let has_own = own.clone().next().is_some();
+        own.chain(self.members.iter().filter(move |_| !has_own))
+    }
+
+    fn voters(&self) -> Servers {
+        self.lists().flat_map(Ensemble::voters).collect()
+    }
+
+    fn leader(&self) -> Option<ServerId> {
+        self.servers.iter().find(|(_, server)| server.leads).map(|(id, _)| *id)
+    }
+
+    fn counted(&self, servers: &Servers, doubt: Doubt) -> Servers {
+        let is_excused = |concern: &Concern| doubt == Doubt::InFavour && !concern.is_fault();
+        servers.iter().copied().filter(|id| self.concerns(*id).iter().all(is_excused)).collect()
+    }
+
+    fn concerns(&self, id: ServerId) -> Vec<Concern> {
+        let Some(server) = self.servers.get(&id) else { return vec![Concern::NotFound] };
+
+        // A tunnel or a firewall can refuse connections to a server that works.
+        let is_reached = || self.servers.values().any(|other| other.reaches.get(&id) == Some(&true));
+        let mut concerns = server.concerns.clone();
+        if concerns == [Concern::Down] && is_reached() {
+            concerns = vec![Concern::NoAnswer];
+        }
+
+        // Unless it finds a new leader, it will be out after `syncLimit`.
+        let leader = self.leader().filter(|leader| server.reaches.get(leader) == Some(&false));
+        concerns.extend(leader.map(Concern::CannotReach));
+        concerns
+    }
+
+    fn broken_links(&self, id: ServerId, among: &Servers) -> Vec<Concern> {
+        let tried = self.servers.get(&id).into_iter().flat_map(|server| &server.reaches);
+        let broken = tried
+            .filter(|(other, is_reached)| !**is_reached && among.contains(other) && Some(**other) != self.leader());
+        broken.map(|(other, _)| Concern::CannotReach(*other)).collect()
+    }
+
+    fn other_voters(&self, id: ServerId) -> Option<Concern> {
+        let own = self.servers.get(&id)?.members.last()?;
+        let differs = self.lists().any(|list| Voters::of(list) != Voters::of(own));
+        differs.then(|| Concern::OtherVoters(own.voters().collect()))
+    }
+
+    fn faults(&self, servers: &Servers) -> Vec<Finding> {
+        let possible = self.counted(servers, Doubt::InFavour);
+        findings(servers, |id| {
+            let mut concerns: Vec<Concern> = self.concerns(id).into_iter().filter(Concern::is_fault).collect();
+            concerns.extend(self.broken_links(id, &possible));
+            concerns.into_iter().chain(self.other_voters(id)).collect()
+        })
+    }
+
+    fn doubts(&self, servers: &Servers) -> Vec<Finding> {
+        let possible = self.counted(servers, Doubt::InFavour);
+        let needs_election = self.with_leader(&possible).is_none();
+        findings(&possible, |id| {
+            let mut concerns = self.concerns(id);
+            let is_read = !concerns.iter().any(|concern| matches!(concern, Concern::NotFound | Concern::NoAnswer));
+            let has_tried = self.servers.get(&id).is_some_and(|server| !server.reaches.is_empty());
+            concerns.extend((needs_election && is_read && !has_tried).then_some(Concern::LinksUnchecked));
+            concerns
+        })
+    }
+}
+
+fn findings(servers: &Servers, concerns: impl Fn(ServerId) -> Vec<Concern>) -> Vec<Finding> {
+    let of = |&server: &ServerId| concerns(server).into_iter().map(move |concern| Finding { server, concern });
+    servers.iter().flat_map(of).collect()
+}
+
+fn without(servers: &Servers, id: ServerId) -> Servers {
+    servers.iter().copied().filter(|other| *other != id).collect()
+}

@@ -1,0 +1,67 @@
+//! "Do writes succeed?", "How many more failures does the ensemble survive?" and "Can I stop this server now?".
+//!
+//! A server counts for a quorum only with evidence. Each thing that speaks against it, or could not be checked, is a
+//! [`Concern`].
+
+mod concern;
+mod evidence;
+#[cfg(test)]
+mod tests;
+mod verdict;
+
+pub use concern::{Concern, Finding};
+pub use evidence::{Evidence, Examined};
+pub use verdict::{Answer, Verdict};
+
+use serde::{Deserialize, Serialize};
+use zebu_protocol::id::ServerId;
+
+/// The state of an ensemble now.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Health {
+    pub writes: WriteState,
+    /// How many more servers may fail, whichever they are, by what was checked. `None` if even that shows no quorum.
+    pub spare: Option<usize>,
+    /// The same if all is well that could not be checked.
+    pub spare_at_most: Option<usize>,
+    pub servers: Vec<ServerHealth>,
+}
+
+/// Whether writes succeed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum WriteState {
+    /// Some were committed just now.
+    Succeed,
+    /// Nobody writes, but the leader has a quorum with working disks.
+    Ready,
+    /// They have been waiting for at least so many milliseconds.
+    Wait(u64),
+    /// There is no leader with a quorum.
+    Fail,
+    /// None was seen, and not everything could be checked.
+    Unknown,
+}
+
+/// The state of one server.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ServerHealth {
+    pub server: ServerId,
+    pub concerns: Vec<Concern>,
+    /// How long its last write took to reach the disk.
+    pub sync_us: Option<u64>,
+    /// Whether it can be stopped.
+    pub verdict: Verdict,
+}
+
+impl Health {
+    /// The state of a server.
+    pub fn server(&self, id: ServerId) -> Option<&ServerHealth> {
+        self.servers.iter().find(|server| server.server == id)
+    }
+
+    /// Whether one write would show more.
+    pub fn needs_probe(&self) -> bool {
+        self.servers.iter().any(|server| server.concerns.contains(&Concern::NoRecentWrite))
+    }
+}

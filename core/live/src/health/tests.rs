@@ -1,0 +1,118 @@
+use super::*;
+use zebu_protocol::config::Ensemble;
+
+fn members(count: i64, more: &str) -> Ensemble {
+    let lines: String = (1..=count).map(|id| format!("server.{id}=zk{id}:2888:3888\n")).collect();
+    Ensemble::parse(&format!("{lines}{more}")).unwrap()
+}
+
+/// Healthy Zebu servers, of which the last voter leads.
+fn zebu(members: Ensemble) -> Evidence {
+    let examined = |id| Examined {
+        leads: members.voters().last() == Some(id),
+        members: vec![members.clone()],
+        reaches: members.voters().filter(|other| *other != id).map(|other| (other, true)).collect(),
+        ..Examined::default()
+    };
+    let servers = members.members().map(|(id, _)| (id, examined(id))).collect();
+    Evidence { members: Some(members), servers, has_committed: false }
+}
+
+fn three() -> Evidence {
+    zebu(members(3, ""))
+}
+
+fn changed(mut evidence: Evidence, ids: &[i64], change: impl Fn(&mut Examined)) -> Evidence {
+    ids.iter().for_each(|id| change(evidence.servers.get_mut(&ServerId(*id)).unwrap()));
+    evidence
+}
+
+fn with(evidence: Evidence, id: i64, concern: Concern) -> Evidence {
+    changed(evidence, &[id], |server| server.concerns.push(concern.clone()))
+}
+
+fn cut(evidence: Evidence, from: i64, to: i64) -> Evidence {
+    changed(evidence, &[from], |server| _ = server.reaches.insert(ServerId(to), false))
+}
+
+/// For each server `y`, `n` or `u`.
+fn answers(evidence: &Evidence) -> String {
+    evidence.health().servers.iter().map(|server| &server.verdict.answer().name()[..1]).collect()
+}
+
+#[test]
+fn a_healthy_ensemble_can_spare_a_minority() {
+    for (count, expected, spare) in [(1, "n", 0), (2, "nn", 0), (3, "yyy", 1), (4, "yyyy", 1), (7, "yyyyyyy", 3)] {
+        let evidence = zebu(members(count, ""));
+        let Health { writes, spare: sure, spare_at_most, .. } = evidence.health();
+        assert_eq!((answers(&evidence).as_str(), writes), (expected, WriteState::Ready));
+        assert_eq!([sure, spare_at_most], [Some(spare); 2]);
+    }
+    assert_eq!(three().can_stop(ServerId(3)), Verdict::Election(vec![ServerId(1), ServerId(2)]));
+    assert_eq!(answers(&zebu(members(3, "group.1=1:2:3\nweight.1=3"))), "nyy");
+}
+
+#[test]
+fn a_server_with_a_fault_is_the_only_one_that_may_stop() {
+    for fault in [Concern::DiskWaits(4000), Concern::DiskFull, Concern::LacksFiles, Concern::LeaderSilent] {
+        let evidence = with(three(), 1, fault.clone());
+        assert_eq!((answers(&evidence).as_str(), evidence.health().spare), ("ynn", Some(0)), "{fault:?}");
+    }
+    assert_eq!(answers(&with(three(), 3, Concern::DiskWaits(4000))), "nny");
+    assert_eq!(answers(&with(zebu(members(5, "")), 5, Concern::DiskFull)), "yyyyy");
+}
+
+#[test]
+fn followers_that_cannot_reach_each_other_need_their_leader() {
+    let evidence = cut(three(), 1, 2);
+    assert_eq!((answers(&evidence).as_str(), evidence.health().spare), ("yyn", Some(0)));
+    assert_eq!(
+        evidence.can_stop(ServerId(3)).to_string(),
+        "the others are no working quorum: server 1 can't reach server 2"
+    );
+
+    assert_eq!(answers(&cut(zebu(members(5, "")), 1, 2)), "yyyyy");
+    assert_eq!(answers(&cut(cut(zebu(members(5, "")), 1, 2), 3, 4)), "yyyyn");
+    assert_eq!([answers(&cut(three(), 1, 3)), answers(&cut(three(), 3, 1))], ["ynn", "yny"]);
+}
+
+#[test]
+fn while_a_server_is_added_the_rest_must_be_a_quorum_of_both_lists() {
+    let halfway = changed(zebu(members(4, "")), &[3, 4], |server| server.leads ^= true);
+    let halfway = changed(halfway, &[3], |server| server.members = vec![members(3, "")]);
+    assert_eq!(answers(&halfway), "yyyy");
+
+    let without_new = changed(halfway, &[1, 2], |server| _ = server.reaches.insert(ServerId(4), false));
+    assert_eq!(answers(&changed(without_new, &[4], |server| *server = Concern::NotFound.into())), "nnny");
+}
+
+#[test]
+fn what_was_not_checked_is_unknown_and_named() {
+    let apache = changed(three(), &[1, 2, 3], |server| server.reaches.clear());
+    assert_eq!(answers(&apache), "yyu");
+    assert_eq!((apache.health().spare, apache.health().spare_at_most), (Some(0), Some(1)));
+
+    let idle = changed(apache, &[1, 2, 3], |server| server.concerns.push(Concern::NoRecentWrite));
+    assert_eq!((answers(&idle).as_str(), idle.health().writes), ("uuu", WriteState::Unknown));
+    assert!(idle.health().needs_probe() && idle.can_stop(ServerId(1)).to_string().contains("Add --probe"));
+
+    assert_eq!(answers(&changed(three(), &[1], |server| *server = Concern::NoAnswer.into())), "yuu");
+    assert_eq!(answers(&changed(three(), &[1], |server| *server = Concern::Down.into())), "yuu", "others reach it");
+    assert_eq!(Evidence::default().can_stop(ServerId(1)), Verdict::NoMembers);
+}
+
+#[test]
+fn an_observer_may_stop_unless_writes_are_known_to_fail() {
+    let evidence = zebu(members(3, "server.9=zk9:2888:3888:observer"));
+    assert_eq!(answers(&with(evidence.clone(), 1, Concern::NoAnswer)), "yuuy");
+
+    let failing = with(with(evidence, 1, Concern::DiskWaits(3000)), 2, Concern::NoLeader);
+    assert_eq!((answers(&failing).as_str(), failing.health().writes), ("nnnn", WriteState::Fail));
+}
+
+#[test]
+fn waiting_writes_count_more_than_a_recent_commit() {
+    let busy = Evidence { has_committed: true, ..three() };
+    assert_eq!(busy.health().writes, WriteState::Succeed);
+    assert_eq!(with(busy, 3, Concern::WritesWait(1500)).health().writes, WriteState::Wait(1500));
+}

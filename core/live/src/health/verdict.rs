@@ -1,0 +1,95 @@
+//! The answer to "Can I stop this server now?".
+
+use super::concern::{Finding, listed};
+use serde::{Deserialize, Serialize};
+use std::fmt;
+use zebu_protocol::id::ServerId;
+
+/// The answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Answer {
+    Yes,
+    No,
+    Unknown,
+}
+
+/// The reason for the answer.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Verdict {
+    /// It has no vote.
+    Observer,
+    /// These other voters are a quorum.
+    QuorumRemains(Vec<ServerId>),
+    /// These other voters are a quorum, but have to elect a leader.
+    Election(Vec<ServerId>),
+    /// There is no quorum without it, even if all other voters run.
+    Indispensable,
+    /// There is no quorum without it, because of these faults.
+    TooFew(Vec<Finding>),
+    /// It depends on what could not be checked.
+    Unchecked(Vec<Finding>),
+    /// The members of the ensemble are not known.
+    NoMembers,
+}
+
+impl Verdict {
+    /// Yes, no or unknown.
+    pub fn answer(&self) -> Answer {
+        match self {
+            Verdict::Observer | Verdict::QuorumRemains(_) | Verdict::Election(_) => Answer::Yes,
+            Verdict::Indispensable | Verdict::TooFew(_) => Answer::No,
+            Verdict::Unchecked(_) | Verdict::NoMembers => Answer::Unknown,
+        }
+    }
+
+    /// What speaks against "yes".
+    pub fn findings(&self) -> &[Finding] {
+        match self {
+            Verdict::TooFew(findings) | Verdict::Unchecked(findings) => findings,
+            Verdict::Observer
+            | Verdict::QuorumRemains(_)
+            | Verdict::Election(_)
+            | Verdict::Indispensable
+            | Verdict::NoMembers => &[],
+        }
+    }
+}
+
+impl Answer {
+    /// One word.
+    pub fn name(self) -> &'static str {
+        match self {
+            Answer::Yes => "yes",
+            Answer::No => "no",
+            Answer::Unknown => "unknown",
+        }
+    }
+}
+
+impl fmt::Display for Verdict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let servers =
+            |ids: &[ServerId]| format!("{} {}", if ids.len() == 1 { "server" } else { "servers" }, listed(ids));
+        let findings = self.findings().iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
+        match self {
+            Verdict::Observer => f.write_str("it has no vote; only its own clients have to reconnect"),
+            Verdict::QuorumRemains(ids) => write!(f, "a quorum remains: {}", servers(ids)),
+            Verdict::Election(ids) => {
+                write!(f, "a quorum remains: {}. Then writes pause for an election", servers(ids))
+            }
+            Verdict::Indispensable => f.write_str("this ensemble has no quorum without it, so writes would fail"),
+            Verdict::TooFew(_) => write!(f, "the others are no working quorum: {findings}"),
+            Verdict::Unchecked(all) => {
+                let mut remedies: Vec<String> = all.iter().filter_map(|finding| finding.concern.remedy()).collect();
+                remedies.sort();
+                remedies.dedup();
+                write!(f, "not everything could be checked: {findings}. {}", remedies.join(". "))
+            }
+            Verdict::NoMembers => f.write_str(
+                "the members of the ensemble can't be read. A listed server must serve clients, and allow conf or a \
+                 session",
+            ),
+        }
+    }
+}

@@ -1,0 +1,109 @@
+//! Makes one incident of all that belongs to one event, such as a slow disk, the writes that wait for it, and the
+//! sessions that expire.
+
+use super::journal::MAX_SESSIONS;
+use super::{AFTERMATH_MS, CAUSE_MS, Entry, Event, Incident, Kind, PAUSE_MS, Stall, TOGETHER_MS, Writes};
+use zebu_protocol::id::ServerId;
+
+/// The most other entries that an incident names.
+const MAX_PARTS: usize = 8;
+
+/// Adds the stalls, each with its leader and whether it goes on. One that ends in an election is the start of its outage.
+pub(super) fn add_stalls(incidents: &mut Vec<Incident>, stalls: &[(ServerId, Stall, bool)]) {
+    for &(server, Stall { from_ms, to_ms }, goes_on) in stalls {
+        let (waited_ms, end) = (to_ms.saturating_sub(from_ms), (!goes_on).then_some(to_ms));
+        let overlaps = |other: &&mut Incident| {
+            other.is_outage() && other.from_ms <= to_ms.saturating_add(TOGETHER_MS) && other.until_ms() >= from_ms
+        };
+        if let Some(election) = incidents.iter_mut().find(overlaps) {
+            if election.writes == Writes::Failed && (from_ms..=to_ms).contains(&election.from_ms) {
+                election.least_ms = election.least_ms.map(|ms| ms.saturating_add(election.from_ms - from_ms));
+                election.from_ms = from_ms;
+            }
+            continue;
+        }
+
+        let is_recent = |other: &&mut Incident| other.kind == Kind::Stall && from_ms - other.until_ms() <= PAUSE_MS;
+        match incidents.iter_mut().rfind(is_recent) {
+            Some(earlier) => (earlier.to_ms, earlier.least_ms) = (end, earlier.least_ms.max(Some(waited_ms))),
+            None => {
+                let first =
+                    Entry { at_ms: from_ms, since_ms: None, server, is_sampled: false, event: Event::WritesWaited };
+                let stall = Incident::beginning_with(Kind::Stall, &first);
+                incidents.push(Incident { to_ms: end, writes: Writes::Waited, least_ms: Some(waited_ms), ..stall });
+            }
+        }
+    }
+}
+
+/// Moves each incident that is a part of another one into that.
+pub(super) fn merge(mut incidents: Vec<Incident>) -> Vec<Incident> {
+    incidents.sort_by_key(|incident| incident.from_ms);
+
+    // Starts go first, so that an absence has them before it becomes a part itself.
+    let kinds: [fn(&Kind) -> bool; 3] = [
+        |kind| matches!(kind, Kind::Started(_)),
+        |kind| matches!(kind, Kind::SlowSyncs { .. } | Kind::Lost(_) | Kind::Reconfiguration { .. }),
+        |kind| matches!(kind, Kind::Expiry),
+    ];
+    for is_wanted in kinds {
+        let mut index = 0;
+        while let Some(part) = incidents.get(index) {
+            let wholes =
+                incidents.iter().enumerate().filter(|(_, whole)| is_wanted(&part.kind) && contains(whole, part));
+            // The restart of a server belongs to its absence, even if an election is near.
+            match wholes.max_by_key(|(_, whole)| (matches!(whole.kind, Kind::Lost(_)), whole.from_ms)) {
+                Some((whole, _)) => {
+                    let part = part.clone();
+                    absorb(&mut incidents[whole], part);
+                    incidents.remove(index);
+                }
+                None => index += 1,
+            }
+        }
+    }
+    incidents
+}
+
+fn contains(whole: &Incident, part: &Incident) -> bool {
+    let begins_within = |before: i64, after: i64| {
+        (whole.from_ms.saturating_sub(before)..=whole.until_ms().saturating_add(after)).contains(&part.from_ms)
+    };
+    let overlaps = part.from_ms <= whole.until_ms() && part.until_ms().saturating_add(TOGETHER_MS) >= whole.from_ms;
+    let stops_writes = whole.is_outage() || whole.kind == Kind::Stall;
+
+    match (&part.kind, &whole.kind) {
+        (Kind::Started(started), Kind::Lost(lost)) => started == lost && begins_within(0, 0),
+        (Kind::Started(_), Kind::Election { .. } | Kind::NoLeader) => {
+            begins_within(if whole.writes == Writes::Unknown { CAUSE_MS } else { 0 }, AFTERMATH_MS)
+        }
+        (Kind::SlowSyncs { server, .. }, Kind::Lost(lost)) => server == lost && overlaps,
+        (Kind::SlowSyncs { .. }, _) => stops_writes && overlaps,
+        // A server that stays away needs attention of its own.
+        (Kind::Lost(_), _) => {
+            let is_back = part.to_ms.is_some_and(|to_ms| to_ms <= whole.until_ms().saturating_add(TOGETHER_MS));
+            stops_writes && overlaps && is_back && begins_within(CAUSE_MS, 0)
+        }
+        (Kind::Reconfiguration { .. }, Kind::Election { .. }) => begins_within(TOGETHER_MS, 0),
+        (Kind::Expiry, Kind::Lost(_)) => (0..=AFTERMATH_MS).contains(&part.from_ms.saturating_sub(whole.from_ms)),
+        (Kind::Expiry, Kind::Stall) => begins_within(0, AFTERMATH_MS),
+        _ => false,
+    }
+}
+
+fn absorb(whole: &mut Incident, mut part: Incident) {
+    if let (Kind::SlowSyncs { longest_ms, .. }, Event::SlowSync { took_ms }) = (&part.kind, &mut part.first.event) {
+        *took_ms = *longest_ms;
+    }
+
+    let is_told = part.first.at_ms == whole.first.at_ms && part.first.server == whole.first.server;
+    whole.parts.extend((part.kind != Kind::Expiry && !is_told).then_some(part.first));
+    whole.parts.extend(part.parts);
+    whole.parts.sort_by_key(|entry| entry.at_ms);
+    whole.parts.truncate(MAX_PARTS);
+
+    whole.sessions.extend(part.sessions);
+    whole.sessions.truncate(MAX_SESSIONS);
+    whole.expired = whole.expired.saturating_add(part.expired);
+    whole.first_expiry_ms = whole.first_expiry_ms.or(part.first_expiry_ms);
+}

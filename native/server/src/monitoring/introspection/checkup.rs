@@ -1,0 +1,84 @@
+//! The server checks on request whether a quorum can rely on it: its disks, its files, its links and its leader.
+
+use crate::config_file::reachable_lines;
+use crate::context::ServerContext;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::task::JoinSet;
+use zebu_live::checkup::{Checkup, Voters};
+use zebu_protocol::id::ServerId;
+use zebu_protocol::status::TimerKind;
+
+/// A checkup is used again for this long, so that many requests cause little work.
+const REUSE: Duration = Duration::from_millis(200);
+
+/// A leader pings twice in a tick. With short ticks, a busy machine gets this much time.
+const LEAST_SILENCE: Duration = Duration::from_secs(1);
+
+impl ServerContext {
+    /// Takes at most a little more than two seconds.
+    pub async fn checkup(self: &Arc<Self>) -> Checkup {
+        let asked = Instant::now();
+        let mut last = self.checkup.lock().await;
+        if let Some((_, checkup)) = last.as_ref().filter(|(ended, _)| *ended + REUSE > asked) {
+            return checkup.clone();
+        }
+
+        let checkup = self.check().await;
+        *last = Some((Instant::now(), checkup.clone()));
+        checkup
+    }
+
+    async fn check(self: &Arc<Self>) -> Checkup {
+        let snapshot = Some(self.last_snapshot.get()).filter(|(_, written)| *written > 0).map(|(zxid, _)| zxid);
+        let (disk, links, is_leader_silent) =
+            tokio::join!(self.disk_check.run(snapshot), self.try_links(), self.is_leader_silent());
+
+        let having = |wanted| links.iter().filter(|(_, found)| *found == Some(wanted)).map(|(id, _)| *id).collect();
+        let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+        let (stalled, idle) = {
+            let (incidents, now) = (self.incidents.lock(), self.clock.now().mono);
+            (incidents.stalled_for(now), incidents.idle_for(now))
+        };
+        Checkup {
+            server: self.cfg.id,
+            voters: self.members.lock().in_force().map(Voters::of).collect(),
+            disk,
+            sync_us: self.disk_check.last_sync().map(|took| u64::try_from(took.as_micros()).unwrap_or(u64::MAX)),
+            reached: having(true),
+            unreached: having(false),
+            is_busy: is_leader_silent.is_none(),
+            is_leader_silent: is_leader_silent == Some(true),
+            stalled_ms: stalled.map(millis),
+            idle_ms: idle.map(millis),
+        }
+    }
+
+    /// An election needs both ports of any voter. The leader's quorum port is in use already.
+    async fn try_links(&self) -> Vec<(ServerId, Option<bool>)> {
+        let Some(check) = self.link_check.get() else { return Vec::new() };
+        let (members, leader) = (self.members.lock().clone(), self.serving().map(|serving| serving.leader));
+
+        let mut attempts = JoinSet::new();
+        for (id, line) in reachable_lines(&members, &self.cfg.servers) {
+            if id != self.cfg.id && members.is_voter(id) {
+                let is_cut = self.cut_links.lock().contains(&id);
+                let attempt = check.clone().reaches(id, (Some(id) != leader).then_some(line.quorum_port));
+                attempts.spawn(async move { (id, if is_cut { Some(false) } else { attempt.await }) });
+            }
+        }
+
+        let mut links = attempts.join_all().await;
+        links.sort();
+        links
+    }
+
+    /// `None` if the owner thread doesn't answer.
+    async fn is_leader_silent(&self) -> Option<bool> {
+        let timers = self.inspect(|server| server.peer().timers()).await?;
+        let (now, allowed) = (self.clock.now().mono, self.cfg.core().tick.max(LEAST_SILENCE));
+
+        let mut waiting = timers.iter().filter(|timer| timer.what == TimerKind::LeaderSilent);
+        Some(waiting.any(|timer| timer.whole.saturating_sub(timer.at.since(now)) > allowed))
+    }
+}

@@ -1,0 +1,157 @@
+//! Asks a server about itself at its client port, or else at its AdminServer.
+
+use super::admin::{Admin, AdminError};
+use super::identity::Identity;
+use super::server_status::{ServerStatus, StatusError};
+use super::{four_letter_word, is_refusal};
+use parking_lot::Mutex;
+use serde_json::Value;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{Instant, timeout};
+use zebu_core::client::HostPort;
+use zebu_core::config::Ensemble;
+use zebu_live::checkup::{self, Checkup};
+use zebu_live::health::Concern;
+use zebu_server::tls::ClientTls;
+
+/// An older Zebu logs a warning for a word that it doesn't know. So it is asked again only after this time.
+const ASK_AGAIN: Duration = Duration::from_secs(600);
+
+/// The ports of a server, as far as they are known.
+#[derive(Clone, Default)]
+pub struct Contact {
+    pub client: Option<HostPort>,
+    pub tls: Option<ClientTls>,
+    pub admin: Option<Admin>,
+    /// When it has last shown that it has no checkup. Clones share it.
+    pub lacks_checkup: Arc<Mutex<Option<Instant>>>,
+}
+
+/// Figures of `mntr`. Old versions lack some.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Counters {
+    pub sessions: Option<u64>,
+    /// How often it has put transactions on its disk, and the milliseconds that this took in all.
+    pub syncs: Option<u64>,
+    pub sync_ms: Option<u64>,
+    /// A leader's proposals minus its commits. Those that an earlier leadership has left open stay in it.
+    pub uncommitted: Option<i64>,
+}
+
+impl Counters {
+    fn of(figure: impl Fn(&str) -> Option<u64>) -> Counters {
+        let signed = |name| figure(name).map(u64::cast_signed);
+        Counters {
+            sessions: figure("global_sessions"),
+            syncs: figure("cnt_sync_processor_queue_flush_time_ms"),
+            sync_ms: figure("sum_sync_processor_queue_flush_time_ms"),
+            uncommitted: signed("proposal_count").zip(signed("commit_count")).map(|(all, done)| all.wrapping_sub(done)),
+        }
+    }
+
+    /// The mean time of the syncs between two readings, in microseconds.
+    pub fn mean_sync_us_since(self, before: Counters) -> Option<u64> {
+        let total_us = self.sync_ms?.checked_sub(before.sync_ms?)?.saturating_mul(1000);
+        total_us.checked_div(self.syncs?.checked_sub(before.syncs?)?)
+    }
+}
+
+impl Contact {
+    /// A server of which only the client port is known.
+    pub fn at(client: HostPort, tls: Option<ClientTls>) -> Contact {
+        Contact { client: Some(client), tls, ..Contact::default() }
+    }
+
+    /// Tries both ports, and takes the answer that says most. `None` if no port is known.
+    pub async fn status(&self, limit: Duration) -> Option<Result<ServerStatus, StatusError>> {
+        let mut failures = Vec::new();
+        if let Some(address) = self.client.clone() {
+            match ServerStatus::ask_briefly(address, self.tls.clone(), limit).await {
+                Ok(status) => return Some(Ok(status)),
+                Err(error) => failures.push(error),
+            }
+        }
+        if let Some(admin) = &self.admin {
+            match admin.status(limit).await {
+                Ok(status) => return Some(Ok(status)),
+                Err(error) => failures.push(error),
+            }
+        }
+
+        let worth = |error: &StatusError| match error {
+            StatusError::NotServing => 3,
+            StatusError::NotAllowed => 2,
+            StatusError::Connect(error) if is_refusal(error) => 0,
+            StatusError::Connect(_) | StatusError::Timeout | StatusError::NoAnswer | StatusError::Unexpected => 1,
+        };
+        failures.into_iter().max_by_key(worth).map(Err)
+    }
+
+    /// Has a server with this status check itself. `None` if it is Apache's, or an older Zebu.
+    ///
+    /// # Errors
+    /// It doesn't answer in time.
+    pub async fn checkup(&self, status: &ServerStatus, limit: Duration) -> Result<Option<Checkup>, Concern> {
+        if !status.is_zebu() || self.lacks_checkup.lock().is_some_and(|at| at.elapsed() < ASK_AGAIN) {
+            return Ok(None);
+        }
+
+        let checkup = match (&self.admin, &self.client) {
+            (Some(admin), _) => match admin.ask(checkup::COMMAND, limit).await {
+                Err(AdminError::Timeout | AdminError::Connect(_)) => return Err(Concern::NoAnswer),
+                answer => answer.ok(),
+            },
+            (None, Some(address)) => {
+                let answer = timeout(limit, four_letter_word(address.clone(), self.tls.clone(), checkup::WORD)).await;
+                answer.map_err(|_| Concern::NoAnswer)?.ok().and_then(|text| serde_json::from_str(&text).ok())
+            }
+            (None, None) => return Err(Concern::NotFound),
+        };
+        *self.lacks_checkup.lock() = checkup.is_none().then(Instant::now);
+        Ok(checkup)
+    }
+
+    /// Reads `mntr`.
+    ///
+    /// # Errors
+    /// It is disabled, or there is no answer in time.
+    pub async fn counters(&self, limit: Duration) -> Result<Counters, Concern> {
+        if let Some(json) = self.command("monitor", limit).await {
+            return Ok(Counters::of(|name| json[name].as_u64()));
+        }
+
+        let text = self.word("mntr", limit).await?;
+        let figure = |name: &str, line: &str| line.strip_prefix("zk_")?.strip_prefix(name)?.trim().parse().ok();
+        Ok(Counters::of(|name| text.lines().find_map(|line| figure(name, line))))
+    }
+
+    /// The members by its own configuration, and whether both of its data directories have files.
+    ///
+    /// # Errors
+    /// `conf` is disabled, or there is no answer in time.
+    pub async fn installation(&self, limit: Duration) -> Result<(Option<Ensemble>, bool), Concern> {
+        if let (Some(admin), Some(sizes)) = (&self.admin, self.command("dirs", limit).await) {
+            let identity = Identity::at_admin_port(admin, limit).await.map_err(|_| Concern::NoAnswer)?;
+            return Ok((identity.members, ["datadir_size", "logdir_size"].iter().all(|name| sizes[name] != 0)));
+        }
+
+        let (conf, address) = (self.word("conf", limit).await?, self.client.as_ref().ok_or(Concern::NotFound)?);
+        let identity = Identity::of_conf(&conf, address).ok_or(Concern::NoAnswer)?;
+        Ok((identity.members, !conf.lines().any(|line| matches!(line.trim(), "dataDirSize=0" | "dataLogSize=0"))))
+    }
+
+    async fn command(&self, name: &str, limit: Duration) -> Option<Value> {
+        self.admin.as_ref()?.ask(name, limit).await.ok()
+    }
+
+    async fn word(&self, word: &str, limit: Duration) -> Result<String, Concern> {
+        let address = self.client.clone().ok_or(Concern::NoAnswer)?;
+        match timeout(limit, four_letter_word(address, self.tls.clone(), word)).await {
+            Ok(Ok(text)) if text.starts_with(&format!("{word} is not executed")) => Err(Concern::Disabled(word.into())),
+            Ok(Ok(text)) if text.starts_with("This ZooKeeper instance is not") => Err(Concern::NoLeader),
+            Ok(Ok(text)) if !text.is_empty() => Ok(text),
+            Ok(_) | Err(_) => Err(Concern::NoAnswer),
+        }
+    }
+}

@@ -1,0 +1,212 @@
+//! Collects the evidence on which `zebu status --can-stop` and the lab's Live judge an ensemble.
+//!
+//! A current Zebu server checks itself. Other servers are watched for a moment: their figures show whether the writes of
+//! that moment reach their disks.
+
+use super::contact::{Contact, Counters};
+use super::server_status::{Role, ServerStatus, StatusError};
+use super::{Options, is_refusal, start};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout};
+use zebu_core::config::Ensemble;
+use zebu_core::id::{ServerId, Zxid};
+use zebu_core::tree::path;
+use zebu_core::wire::client::Request;
+use zebu_live::checkup::Checkup;
+use zebu_live::health::{Concern, Evidence, Examined};
+
+/// The pauses between the readings of a server that can't check itself. Apache's server logs each of them.
+const PAUSES: [Duration; 2] = [Duration::from_millis(250), Duration::from_secs(1)];
+
+/// The time between two questions to a follower that is behind.
+const RETRY: Duration = Duration::from_millis(100);
+
+/// A checkup may take this long, whatever the limit for other answers is.
+const CHECKUP_TIME: Duration = Duration::from_secs(3);
+
+/// A commit within so many milliseconds shows that writes succeed.
+const RECENT_MS: u64 = 3000;
+
+/// One look at an ensemble.
+pub struct Examination {
+    pub members: Option<Ensemble>,
+    /// How to ask each server, or why it can't be asked.
+    pub servers: BTreeMap<ServerId, Result<Contact, Concern>>,
+    /// How long a server may take to answer, and a follower to catch up.
+    pub limit: Duration,
+    /// The options of a session that makes one write, if the user has asked for that.
+    pub probe: Option<Options>,
+}
+
+/// A server that serves clients.
+struct Serving {
+    contact: Contact,
+    status: ServerStatus,
+    own: Own,
+}
+
+/// What a server tells about itself.
+enum Own {
+    Checkup(Box<Checkup>),
+    /// What its configuration shows, and its counters if it has any.
+    Figures(Examined, Option<Counters>),
+}
+
+impl Examination {
+    /// Asks all servers at the same time.
+    pub async fn run(self) -> Evidence {
+        let Examination { members, servers, limit, probe } = self;
+        let mut evidence = Evidence { members, ..Evidence::default() };
+
+        let mut serving = BTreeMap::new();
+        for (id, result) in each(servers, |contact| async move { first_look(contact?, limit).await }).await {
+            match result {
+                Ok(server) => _ = serving.insert(id, server),
+                Err(concern) => _ = evidence.servers.insert(id, concern.into()),
+            }
+        }
+
+        let leaders = serving.iter().filter(|(_, server)| server.status.role.leads());
+        let leader = leaders.map(|(id, server)| (server.status.zxid, *id)).max();
+        let probed = match probe.filter(|_| leader.is_some()) {
+            Some(options) => Some(write_once(options, limit).await),
+            None => None,
+        };
+
+        let goal = leader.map(|(zxid, _)| zxid);
+        for (id, (mut examined, has_written)) in each(serving, |server| server.second_look(goal, limit)).await {
+            examined.leads = leader.is_some_and(|(_, leader)| leader == id);
+            if examined.leads {
+                evidence.has_committed = has_written || probed == Some(true);
+                let waited = u64::try_from(limit.as_millis()).unwrap_or(u64::MAX);
+                examined
+                    .concerns
+                    .extend((probed == Some(false) && !has_written).then_some(Concern::WritesWait(waited)));
+            }
+            evidence.servers.insert(id, examined);
+        }
+        evidence
+    }
+}
+
+async fn each<T, U: Send + 'static, F: Future<Output = U> + Send + 'static>(
+    servers: BTreeMap<ServerId, T>,
+    ask: impl Fn(T) -> F,
+) -> Vec<(ServerId, U)> {
+    let asking = servers.into_iter().map(|(id, server)| {
+        let answer = ask(server);
+        async move { (id, answer.await) }
+    });
+    asking.collect::<JoinSet<_>>().join_all().await
+}
+
+/// Why a server without a status doesn't count.
+pub fn concern_of(error: &StatusError) -> Concern {
+    match error {
+        StatusError::NotServing => Concern::NoLeader,
+        StatusError::NotAllowed => Concern::Disabled("srvr".into()),
+        StatusError::Connect(error) if is_refusal(error) => Concern::Down,
+        StatusError::Connect(_) | StatusError::Timeout | StatusError::NoAnswer | StatusError::Unexpected => {
+            Concern::NoAnswer
+        }
+    }
+}
+
+async fn first_look(contact: Contact, limit: Duration) -> Result<Serving, Concern> {
+    let status = contact.status(limit).await.ok_or(Concern::NotFound)?.map_err(|error| concern_of(&error))?;
+    if status.role == Role::ReadOnly {
+        return Err(Concern::NoLeader);
+    }
+
+    let own = match contact.checkup(&status, limit.max(CHECKUP_TIME)).await? {
+        Some(checkup) => Own::Checkup(Box::new(checkup)),
+        None => figures(&contact, limit).await,
+    };
+    Ok(Serving { contact, status, own })
+}
+
+async fn figures(contact: &Contact, limit: Duration) -> Own {
+    let mut examined = Examined::default();
+    match contact.installation(limit).await {
+        Ok((members, has_files)) => {
+            examined.members.extend(members);
+            examined.concerns.extend((!has_files).then_some(Concern::LacksFiles));
+        }
+        Err(concern) => examined.concerns.push(concern),
+    }
+
+    let counters = contact.counters(limit).await.and_then(|all| all.syncs.map(|_| all).ok_or(Concern::NoFigures));
+    examined.concerns.extend(counters.clone().err());
+    Own::Figures(examined, counters.ok())
+}
+
+/// A check of the root's version goes to every disk like any write, whether it succeeds or not, and changes nothing.
+/// Returns whether it was answered in time.
+async fn write_once(options: Options, limit: Duration) -> bool {
+    let (client, _events) = start(options);
+    let check = Request::Check { path: path::ROOT.into(), version: -1 };
+    let answer = timeout(limit, client.request(Request::Multi { ops: vec![check] })).await;
+
+    client.close(limit.min(RETRY * 5)).await;
+    answer.is_ok()
+}
+
+impl Serving {
+    /// Returns what speaks against the server, and whether it has applied a write just now.
+    async fn second_look(self, goal: Option<Zxid>, limit: Duration) -> (Examined, bool) {
+        let (mut examined, has_written) = match &self.own {
+            Own::Checkup(checkup) => (Examined::from(&**checkup), checkup.idle_ms.is_some_and(|ms| ms < RECENT_MS)),
+            Own::Figures(examined, counters) => self.watch_disk(examined.clone(), *counters, limit).await,
+        };
+
+        let is_deposed = self.status.role.leads() && Some(self.status.zxid) != goal;
+        if is_deposed || !self.catches_up(goal, limit).await {
+            examined.concerns.push(Concern::Behind);
+        }
+        (examined, has_written)
+    }
+
+    /// A server that applies a write and syncs nothing for a second has a disk that hangs.
+    async fn watch_disk(&self, mut examined: Examined, before: Option<Counters>, limit: Duration) -> (Examined, bool) {
+        let (mut has_written, mut concern) = (false, Concern::NoRecentWrite);
+        for pause in PAUSES {
+            if has_written {
+                concern = Concern::DiskWaits(u64::try_from(pause.as_millis()).unwrap_or(u64::MAX));
+            }
+            sleep(pause).await;
+            has_written |= self.zxid(limit).await.is_some_and(|zxid| zxid > self.status.zxid);
+
+            let Some(before) = before else { continue };
+            match self.contact.counters(limit).await {
+                Ok(now) if now.syncs > before.syncs => {
+                    examined.sync_us = now.mean_sync_us_since(before);
+                    return (examined, has_written || self.zxid(limit).await > Some(self.status.zxid));
+                }
+                Ok(_) => {}
+                Err(why) => concern = why,
+            }
+        }
+
+        examined.concerns.extend(before.map(|_| concern));
+        (examined, has_written)
+    }
+
+    /// A follower that is cut off from its leader keeps its role until `syncLimit`. It counts only if it keeps up.
+    async fn catches_up(&self, goal: Option<Zxid>, limit: Duration) -> bool {
+        let (deadline, mut zxid) = (Instant::now() + limit, self.status.zxid);
+        while goal.is_some_and(|goal| ServerStatus::lacks(zxid, goal)) {
+            sleep(RETRY).await;
+            match self.zxid(limit).await {
+                Some(newer) if Instant::now() < deadline => zxid = newer,
+                Some(_) | None => return false,
+            }
+        }
+        true
+    }
+
+    async fn zxid(&self, limit: Duration) -> Option<Zxid> {
+        Some(self.contact.status(limit).await?.ok()?.zxid)
+    }
+}

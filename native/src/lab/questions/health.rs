@@ -1,0 +1,76 @@
+//! Examines the servers as `zebu status --can-stop` does.
+
+use super::Questions;
+use crate::client::examination::Examination;
+use crate::lab::servers::{Remote, Seen};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tokio::sync::Mutex;
+use tokio::time::Instant;
+use zebu_core::id::ServerId;
+use zebu_live::health::{Concern, Evidence, Health, WriteState};
+
+/// The default of `zebu status --timeout`.
+const LIMIT: Duration = Duration::from_secs(3);
+
+/// An answer is used again for this long, so that several pages cause one examination.
+const REUSE: Duration = Duration::from_millis(500);
+
+/// For so long a probe's write counts as recent, so that its result can be read.
+const PROBE_COUNTS: Duration = Duration::from_secs(10);
+
+/// The last examination. It is locked during the next one.
+#[derive(Default)]
+pub(super) struct Examinations(Mutex<Latest>);
+
+#[derive(Default)]
+struct Latest {
+    health: Option<(Instant, Health)>,
+    /// When a probe's write has reached the disk of each server.
+    probed: BTreeMap<ServerId, Instant>,
+}
+
+impl Questions {
+    /// With `probes`, it makes one write first.
+    pub(super) async fn health(&self, probes: bool) -> Health {
+        let asked = Instant::now();
+        let mut latest = self.examinations.0.lock().await;
+        if let Some((_, health)) = latest.health.as_ref().filter(|(ended, _)| !probes && *ended + REUSE > asked) {
+            return health.clone();
+        }
+
+        let remotes = self.servers.remotes();
+        let probe =
+            remotes.iter().filter(|remote| probes && remote.leads()).find_map(|remote| remote.session_options());
+        let contact = |remote: &Remote| match remote.seen() {
+            // The sampler has waited for it already.
+            Seen::Silent => Err(Concern::NoAnswer),
+            _ => Ok(remote.contact()),
+        };
+        let servers = remotes.iter().map(|remote| (remote.id, contact(remote))).collect();
+        let mut evidence = Examination { members: self.servers.members(), servers, limit: LIMIT, probe }.run().await;
+
+        latest.count_probe(&mut evidence, probes);
+        let mut health = evidence.health();
+        if let Some(ms) = remotes.iter().find_map(|remote| remote.stalled_ms()).filter(|_| !evidence.has_committed) {
+            health.writes = WriteState::Wait(ms);
+        }
+        latest.health = Some((Instant::now(), health.clone()));
+        health
+    }
+}
+
+impl Latest {
+    fn count_probe(&mut self, evidence: &mut Evidence, has_probed: bool) {
+        for (id, server) in &mut evidence.servers {
+            let is_idle = server.concerns == [Concern::NoRecentWrite] && !evidence.has_committed;
+            if is_idle && self.probed.get(id).is_some_and(|at| at.elapsed() < PROBE_COUNTS) {
+                server.concerns.clear();
+            } else if !server.concerns.is_empty() {
+                self.probed.remove(id);
+            } else if has_probed {
+                self.probed.insert(*id, Instant::now());
+            }
+        }
+    }
+}

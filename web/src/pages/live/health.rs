@@ -1,0 +1,77 @@
+//! The first view of real servers: one headline, and one card for each server.
+
+use super::{gap, list, remark};
+use crate::widgets::{Button, Dispatch};
+use yew::prelude::*;
+use zebu_lab_model::action::{Action, LiveAction, Panel, Target};
+use zebu_lab_model::live::health::{self, Card};
+use zebu_lab_model::live::wording as live;
+use zebu_lab_model::state::State;
+use zebu_lab_model::texts::{Key, Texts};
+
+pub fn view(state: &State, send: &Dispatch) -> Html {
+    let (t, Some(mirror)) = (&state.texts, state.mirror()) else { return Html::default() };
+    let cards = health::cards(t, mirror, &state.view, state.health());
+    let card = |one| card(t, one, state.takes_commands(), send);
+    html! {
+        <div class="live-page health" data-testid="health">
+            { headline(state) }
+            { list("health-cards", cards.into_iter().map(card).collect()) }
+        </div>
+    }
+}
+
+fn headline(state: &State) -> Html {
+    let (t, Some(live)) = (&state.texts, state.live().filter(|live| live.is_now())) else {
+        return remark(state.texts.t(Key::HealthOnlyNow));
+    };
+    let health = match &live.lookups.health {
+        Some(Ok(health)) => health,
+        Some(Err(why)) => return gap(live::unknown(t, why)),
+        None => return html! { <h2 class="health-headline" data-tone="unknown">{ t.t(Key::HealthChecking) }</h2> },
+    };
+
+    let (tone, words) = health::headline(t, health);
+    let label = t.t(if live.lookups.is_probing { Key::HealthChecking } else { Key::HealthProbe });
+    html! {
+        <>
+            <h2 class="health-headline" data-tone={tone.name()}>{ words }</h2>
+            if health.needs_probe() {
+                <p class="health-probe">
+                    <Button {label} action={Action::Live(LiveAction::Probe)}/>
+                    <span class="quiet">{ t.t(Key::HealthProbeAbout) }</span>
+                </p>
+            }
+        </>
+    }
+}
+
+/// A click opens the demo's controls, or else the server's panel.
+fn card(t: &Texts, card: Card, has_controls: bool, send: &Dispatch) -> Html {
+    let (id, send) = (card.id, send.clone());
+    let onclick = move |_| {
+        send.emit(Action::Menu(Some(Target::Server(id))));
+        if !has_controls {
+            send.emit(Action::Show(Panel::Server));
+        }
+    };
+    let figure = |(key, value, stands_out): (Key, Option<String>, bool)| {
+        let value = value.unwrap_or_else(|| "–".into());
+        html! { <div class={classes!(stands_out.then_some("stands-out"))}><dt>{ t.t(key) }</dt><dd data-figure={key.name()}>{ value }</dd></div> }
+    };
+
+    html! {
+        <li key={id.0} class={classes!("server", card.leads.then_some("is-leader"))} data-key={id.to_string()} data-tone={card.tone.name()} {onclick}>
+            <h3>
+                <button type="button">{ t.fill(Key::DesignerServer, &[("id", &id)]) }</button>
+                <span class="health-role">{ card.role }</span>
+            </h3>
+            <p class="health-host">{ card.host }</p>
+            <dl>{ for card.figures.map(figure) }</dl>
+            { for card.remarks.into_iter().map(|words| html! { <p class="health-remark">{ words }</p> }) }
+            if let Some(answer) = card.can_stop {
+                <p class="health-stop" data-answer={answer.name()}>{ t.named(&format!("health.stop.{}", answer.name())) }</p>
+            }
+        </li>
+    }
+}
