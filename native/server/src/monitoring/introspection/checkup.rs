@@ -9,8 +9,8 @@ use zebu_live::checkup::{Checkup, Voters};
 use zebu_protocol::id::ServerId;
 use zebu_protocol::status::TimerKind;
 
-/// A checkup is used again for this long, so that many requests cause little work.
-const REUSE: Duration = Duration::from_millis(200);
+/// The least time between two checkups. Requests that come meanwhile share the next one, so many cause little work.
+const PAUSE: Duration = Duration::from_millis(50);
 
 /// A leader pings twice in a tick. With short ticks, a busy machine gets this much time.
 const LEAST_SILENCE: Duration = Duration::from_secs(1);
@@ -20,8 +20,10 @@ impl ServerContext {
     pub async fn checkup(self: &Arc<Self>) -> Checkup {
         let asked = Instant::now();
         let mut last = self.checkup.lock().await;
-        if let Some((_, checkup)) = last.as_ref().filter(|(ended, _)| *ended + REUSE > asked) {
-            return checkup.clone();
+        match last.as_ref() {
+            Some((ended, checkup)) if *ended > asked => return checkup.clone(),
+            Some((ended, _)) => tokio::time::sleep(PAUSE.saturating_sub(ended.elapsed())).await,
+            None => {}
         }
 
         let checkup = self.check().await;
