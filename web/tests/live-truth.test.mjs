@@ -42,6 +42,7 @@ test('servers that the lab cannot read are unknown in every view, and not down',
   await lab.until('one is unknown', (servers) => servers.find((server) => server.id === blind)?.state === 'unknown');
   await select(lab, blind);
   await shows(lab, '[data-testid="real-server"]', 'Add its AdminServer or client address');
+  await lab.view('servers');
   assert.doesNotMatch(await lab.page.locator('.stage-box').textContent(), /stopped|no majority/);
 
   for (const view of ['tree', 'logs', 'space-time', 'votes', 'majorities', 'timers', 'zxid']) {

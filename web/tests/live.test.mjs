@@ -35,6 +35,8 @@ test('the lab shows real writes and a real election, and going back shows the st
   await lab.button('Live').click();
   await bar(lab, 'Real servers');
   const first = await lab.leader();
+  await shows(lab, '.health-headline', 'The ensemble survives 1 more failure');
+  await lab.view('servers');
   await lab.panel('timeline', 'server');
   assert.equal(first.id, demo.leader);
   await demo.cli('create /a before', ...Array.from({ length: 999 }, (_, n) => `create /n${n} x`));
@@ -72,6 +74,8 @@ test('the buttons control real processes, and a real minority cannot commit', as
   const lab = await fresh(on, { address: demo.address });
   const first = await lab.leader();
   await control(lab, 'Stop', first.id);
+  await shows(lab, '.health-headline', 'One more failure can stop them');
+  await lab.view('servers');
   await demo.says(/was killed in the lab/);
   const second = await lab.leader({ after: first.epoch });
   await lab.send('create /a <b>1</b>', second.id);

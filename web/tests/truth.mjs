@@ -13,7 +13,7 @@ export const click = (lab, selector, hasText) => lab.page.locator(selector, { ha
 const fact = (lab, key) => lab.page.locator(`[data-fact="${key}"]`).first().textContent();
 
 export async function select(lab, id) {
-  await lab.view('servers');
+  await lab.view('health');
   await lab.panel('server');
   await click(lab, `.server[data-key="${id}"]`);
   await shows(lab, '[data-panel="server"] h2', String(id));
@@ -38,9 +38,12 @@ async function compareServers(lab, real, ids) {
 
   const leader = await real.leader();
   // Like Apache's server, Zebu counts the root twice.
+  await lab.view('incidents');
   await eventually('the figures of mntr', async () => {
     const mntr = await real.mntr(leader);
-    return (await lab.text('live-bar')).includes(`sessions: ${mntr.zk_global_sessions} · znodes: ${mntr.zk_znode_count - 1}`);
+    // The lab's own session, if it has one, is no application.
+    const bar = await lab.text('live-bar');
+    return [0, 1].some((own) => bar.includes(`sessions: ${mntr.zk_global_sessions - own} · znodes: ${mntr.zk_znode_count - 1}`));
   });
 
   for (const id of ids) {
@@ -108,7 +111,7 @@ async function compareElection(lab, killed, leader) {
   await lab.view('incidents');
   const card = lab.page.locator('.incident-list > li', { hasText: `Server ${leader} was elected for epoch ${killed.epoch + 1}` });
   await card.waitFor();
-  assert.match(await card.textContent(), /Writesfailed for/);
+  assert.match(await card.textContent(), /Writes(failed for at least|none was committed for at least|paused for a time)/);
   // A sample is up to a second late, and counts from the one before it.
   const late = (await card.getAttribute('data-from')) - killed.at;
   assert.ok(Math.abs(late) < 2500, `the election is shown ${late} ms after the kill`);
@@ -122,13 +125,15 @@ export async function compare(on, context, kinds, given) {
   const lab = await fresh(on, { address: (await zebuLab(context, '-s', given(real))).address });
 
   await compareServers(lab, real, IDS);
-  assert.equal(await lab.page.locator('.server-note', { hasText: 'sampled' }).count(), IDS.filter((id) => kinds[id] === 'apache').length);
+  await shows(lab, '.health-headline', /^Writes succeed\. The ensemble (may )?survives? 1 more failure/);
+  assert.equal(await lab.page.locator('.view-list option[value="servers"]').count(), Number(hasZebu));
   await compareApplications(lab, app, hasOnlyZebu);
   await compareZnodes(lab, real, app, IDS, hasZebu);
   await compareLargeZnodes(lab);
 
   const first = await real.leader();
-  await canStop(lab, first, 'yes');
+  // Apache's followers can't tell whether they reach each other.
+  await canStop(lab, first, IDS.some((id) => id !== first && id !== OBSERVER && kinds[id] === 'zebu') ? 'yes' : 'unknown');
   const killed = { epoch: Number(BigInt((await real.srvr(first)).Zxid) >> 32n), at: Date.now() };
   await real.kill(first);
   const rest = IDS.filter((id) => id !== first);

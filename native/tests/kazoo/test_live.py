@@ -5,8 +5,10 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
+import threading
 import time
 import urllib.error
 import urllib.parse
@@ -14,7 +16,8 @@ import urllib.request
 
 import raw
 from backups import admin_port
-from ensemble import PATIENCE, Ensemble, EnsembleTest, Server, synced, wait_for
+from ensemble import PATIENCE, Ensemble, EnsembleTest, Server, free_ports, synced, wait_for
+from kazoo.exceptions import CancelledError
 from kazoo.security import make_acl, make_digest_acl
 
 SETTINGS = {
@@ -213,6 +216,83 @@ class Incidents(LiveTest):
         self.assertEqual(election["first"]["event"]["stopped_serving"]["why"], "leader-silent")
         self.assertAlmostEqual(election["from_ms"], frozen_ms, delta=2000)
 
+    def test_a_stall_without_an_election_is_an_incident_and_a_lower_bound(self):
+        ensemble = self.begin()
+        client, followers = ensemble.client(ensemble.leader()), ensemble.followers()
+        for server in followers:
+            (server.folder / "hung").touch()
+        began, write = time.monotonic(), client.create_async("/a")
+        time.sleep(2.5)
+        for server in followers:
+            (server.folder / "hung").unlink()
+        write.get(PATIENCE)
+        waited_ms = (time.monotonic() - began) * 1000
+
+        ask = self.lab()
+        stalls = wait_for("the stall", lambda: [i for i in ask("incidents")["incidents"] if i["kind"] == "stall"])
+        self.assertEqual(len(stalls), 1)
+        self.assertTrue(1000 < stalls[0]["least_ms"] <= waited_ms, (stalls, waited_ms))
+
+    def test_the_journal_survives_a_restart_and_a_bad_file_stops_no_server(self):
+        ensemble = self.begin()
+        ensemble.leader().kill()
+        ensemble.start()
+        for server in ensemble.servers.values():
+            server.stop()
+        ensemble.start()
+
+        ask = self.lab()
+        wait_for("the earlier election", lambda: [i for i in ask("incidents")["incidents"] if isinstance(i["kind"], dict)
+                                                  and i["kind"].get("election", {}).get("epoch") == 2])
+
+        for server in ensemble.servers.values():
+            server.stop()
+        (ensemble[1].folder / "zebu.journal").write_bytes(os.urandom(5000))
+        (ensemble[2].folder / "zebu.journal").unlink()
+        (ensemble[2].folder / "zebu.journal").mkdir()
+        ensemble.start().client(ensemble[2]).create("/a")
+        self.assertEqual([server.stop() for server in ensemble.servers.values()], [0, 0, 0])
+
+    def test_a_busy_thread_is_no_slow_disk(self):
+        server = self.begin(size=1, forceSync="no", **{"fsync.warningthresholdms": 20})[1]
+        owner, writer = self.ensemble.client(timeout=60), self.ensemble.client(timeout=60)
+        for start in range(0, 100_000, 2000):
+            transaction = owner.transaction()
+            for number in range(start, start + 2000):
+                transaction.create(f"/{number}", ephemeral=True)
+            transaction.commit()
+        writer.set_async("/", b"")
+        owner.stop()
+        writer.set("/", b"")
+
+        entries = get(f"http://127.0.0.1:{admin_port(server)}/commands/incidents", Authorization="ip")[1]["entries"]
+        reported = max((e["event"]["slow_sync"]["took_ms"] for e in entries if "slow_sync" in e["event"]), default=0)
+        self.assertLessEqual(reported, float(server.monitored()["zk_max_sync_processor_queue_and_flush_time_ms"]) + 2)
+
+    def test_a_standalone_server_is_one_server_at_both_ports(self):
+        server = self.begin(size=1)[1]
+        ask = self.lab(port=lambda _: f"{admin_port(server)},127.0.0.1:{server.client_port}")
+        time.sleep(3)
+        self.assertEqual({witness["server"] for witness in ask("incidents")["witnesses"]}, {1})
+        self.assertEqual([one["server"] for one in ask("health")["servers"]], [1])
+
+
+class Applications(LiveTest):
+    def test_a_client_that_waits_for_a_semaphore_does_not_hold_it(self):
+        ensemble = self.begin(size=1)
+        holder, waiter = ensemble.client(), ensemble.client()
+        holder.Semaphore("/pool").acquire()
+        waiting = waiter.Semaphore("/pool")
+        thread = threading.Thread(target=lambda: self.assertRaises(CancelledError, waiting.acquire))
+        thread.start()
+        wait_for("the second client waits", lambda: holder.get_children("/pool-__lock__"))
+
+        (lock,) = self.lab()("applications")["locks"]["Ok"]["locks"]
+        waiting.cancel()
+        thread.join()
+        self.assertEqual([(one["client"]["session"], one["holds"]) for one in lock["contenders"]],
+                         [(holder.client_id[0], True), (waiter.client_id[0], False)])
+
 
 class CanStop(LiveTest):
     def answer(self, servers, target=""):
@@ -229,11 +309,35 @@ class CanStop(LiveTest):
 
         first.stop()
         code, line = self.answer(servers, second.address)
-        self.assertEqual((code, line.split(": ")[-1]), (1, f"server {first.id}"))
+        self.assertEqual((code, line.split(": ")[-1]), (1, f"server {first.id} is down"))
         self.assertEqual(self.answer(servers, first.address)[0], 0, "it is down already")
 
         first.start()
         wait_for("the second may stop", lambda: self.answer(servers, second.address)[0] == 0)
+
+    def test_a_server_with_a_hung_disk_or_without_files_does_not_count(self):
+        servers = list(self.begin().servers.values())
+        leader, (harmed, other) = self.ensemble.leader(), self.ensemble.followers()
+        self.ensemble.client(leader).create("/a")
+
+        (harmed.folder / "hung").touch()
+        self.assertRegex(self.answer(servers, other.id)[1], f"no: .*the disk of server {harmed.id}")
+        (harmed.folder / "hung").unlink()
+        wait_for("the disk works again", lambda: self.answer(servers, other.id)[0] == 0)
+
+        shutil.rmtree(harmed.folder / "version-2")
+        self.assertRegex(self.answer(servers, leader.id)[1], f"no: .*server {harmed.id} has lost files")
+        self.assertEqual(self.answer(servers, harmed.id)[0], 0)
+
+    def test_members_that_disagree_are_no_yes_in_any_order(self):
+        servers = list(self.begin().servers.values())
+        leader, followers = self.ensemble.leader(), self.ensemble.followers()
+        for server in followers:
+            server.stop()
+            server.config.write_text(server.config.read_text() + "server.4=127.0.0.1:{}:{}\n".format(*free_ports(2)))
+            self.ensemble.start()
+        for order in (servers, servers[::-1]):
+            self.assertIn(self.answer(order, leader.id)[0], (1, 3))
 
     def test_weights_count(self):
         servers = list(self.begin(**{"group.1": "1:2:3", "weight.1": 3}).servers.values())

@@ -83,7 +83,7 @@ fn while_a_server_is_added_the_rest_must_be_a_quorum_of_both_lists() {
     assert_eq!(answers(&halfway), "yyyy");
 
     let without_new = changed(halfway, &[1, 2], |server| _ = server.reaches.insert(ServerId(4), false));
-    assert_eq!(answers(&changed(without_new, &[4], |server| *server = Concern::NotFound.into())), "nnny");
+    assert_eq!(answers(&changed(without_new, &[4], |server| *server = Concern::NotFound.into())), "uuny");
 }
 
 #[test]
