@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use std::fs;
 use std::path::Path;
 use std::process::Command;
-use zebu_core::explore::{Exploration, Options};
+use zebu_core::explore::{Exploration, Measure, Options};
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::Preset;
 use zebu_server::config_file::ZooCfg;
@@ -37,13 +37,28 @@ fn the_rows_and_links_are_those_of_the_labs_report() {
 
     let printed = parsed(explore(&format!("one-site {QUICK} --json --survive server,link")));
     let rows = printed["reports"][0]["rows"].as_array().unwrap();
-    assert_eq!(rows.len(), report.rows.len());
-    for (printed, row) in rows.iter().zip(&report.rows) {
-        assert_eq!(printed["failure"], row.case.to_string());
-        assert_eq!(printed["outage_us"]["worst"], row.outage_us().unwrap().worst);
+    assert_eq!(rows.len(), report.lines().len());
+    for (printed, line) in rows.iter().zip(report.lines()) {
+        assert_eq!(printed["failure"], line.to_string());
+        assert_eq!(printed["outage_us"]["worst"], line.outcomes().figure(Measure::Outage).worst);
         let hash = printed["link"].as_str().unwrap().trim_start_matches("http://127.0.0.1:8080/");
-        assert_eq!(zebu_scenario_file::experiment::parse(hash), Ok(report.worst_experiment(row)));
+        assert_eq!(
+            zebu_scenario_file::experiment::parse(hash),
+            Ok(line.experiment(&deployment, line.outcomes().worst_run()))
+        );
     }
+}
+
+#[test]
+fn the_report_says_for_whom_it_holds_and_how_apache_differs() {
+    let (_, output) = explore(&format!("one-site {QUICK}"));
+    assert!(output.contains("These results are for Zebu's servers."), "{output}");
+
+    let mark = |failure: &str| output.lines().find(|line| line.ends_with(failure)).expect(failure);
+    assert!(mark("the leader pauses for 8000 ms").contains("differs ["));
+    assert!(mark("the leader loses power").contains("| same"));
+    assert!(mark("rolling restart, leader last").contains("not compared"));
+    assert!(output.contains("the leader expired sessions"), "{output}");
 }
 
 #[test]
@@ -56,6 +71,7 @@ fn requirements_decide_the_exit_code() {
         (format!("tie-breaker {site} --max-sessions-lost 0"), 1, "sessions lost: "),
         (format!("one-site {pause} --max-outage 6s"), 0, "PASSED"),
         (format!("one-site {pause} --max-outage 3s"), 1, "the limit is 3.0 s\n    http://"),
+        ("one-site --survive maintenance".into(), 1, "server 1 is in maintenance, and server 2 crashes: writes stop"),
         ("one-site --survive site".into(), 1, "the only site fails"),
     ] {
         let (code, output) = explore(&format!("{args} {QUICK}"));

@@ -10,25 +10,25 @@ import { fresh, suite } from './suite.mjs';
 const on = suite();
 
 async function open(presets) {
-  // A report yields to the page with timers, which the synchronous mode would skip.
+  // Without workers, a report yields to the page with timers, which the synchronous mode would skip.
   const lab = await fresh(on, { hash: '#/?paused', synchronous: false });
   await lab.page.goto(`${on.host.url}#/explore/${presets}`);
   return lab;
 }
 
-// The cells of each row, by the link to its worst run.
+// The cells of each row, and the link to its worst run.
 async function wholeTable(page) {
   await page.locator('.report-table').waitFor({ timeout: 300_000 });
   const more = page.getByRole('button', { name: /^Show \d+ more$/ });
   while (await more.count()) await more.first().click();
 
-  const rows = await page.locator('.report-line').evaluateAll((lines) =>
+  return page.locator('.report-line').evaluateAll((lines) =>
     lines.map((line) => {
-      const cells = [...line.querySelectorAll('td')].map((cell) => [cell.dataset.column, cell.textContent]);
-      return [line.querySelector('a').hash, Object.fromEntries(cells)];
+      const cells = [...line.querySelectorAll('td')].map((cell) => [cell.dataset.column, cell.querySelector('a').textContent]);
+      const apache = line.querySelector('[data-apache]').dataset.apache;
+      return { link: line.querySelector('a').hash, apache, ...Object.fromEntries(cells) };
     }),
   );
-  return new Map(rows);
 }
 
 function assertRoundsTo(microseconds, text) {
@@ -47,26 +47,47 @@ test('the table equals that of the command line, a row opens its run, and Back r
   await lab.button('Try every failure').click();
 
   const table = await wholeTable(page);
-  assert.equal(table.size, expected.rows.length);
-  for (const row of expected.rows) {
-    const cells = table.get(row.link.slice(row.link.indexOf('#')));
+  assert.equal(table.length, expected.by_role.length);
+  expected.by_role.forEach((row, index) => {
+    const cells = table[index];
+    assert.deepEqual([cells.link, cells.apache], [row.link.slice(row.link.indexOf('#')), row.apache], row.failure);
     assert.equal(cells.writes === 'Yes', row.keeps_taking_writes, row.failure);
-    assert.deepEqual([cells.sessions, cells.elections].map(Number), [row.sessions_lost.worst, row.elections.worst]);
-    assertRoundsTo(row.outage_us.median, cells.median);
-    assertRoundsTo(row.outage_us.worst, cells.worst);
-    assertRoundsTo(row.latency_us.worst, cells.latency);
-  }
+    for (const count of ['disconnected', 'sessions_lost', 'locks_lost']) assert.equal(Number(cells[count]), row[count].worst);
+    for (const time of ['outage_us', 'write_wait_us', 'latency_us']) assertRoundsTo(row[time].worst, cells[time]);
+  });
+  await page.getByText("These results are for Zebu's servers").waitFor();
   const conclusions = await page.locator('.report-conclusions li').allTextContents();
   assert.deepEqual(conclusions.slice(0, 3), expected.conclusions.slice(0, 3));
 
-  const link = page.getByRole('link', { name: 'Server 1 loses power' });
-  const { worst } = table.get(await link.getAttribute('href'));
-  await link.click();
-  await page.locator('.chart-totals').first().getByText(worst).first().waitFor();
+  await page.getByRole('link', { name: 'The leader loses power' }).click();
+  await page.locator('.chart-totals').first().getByText(table[0].outage_us).first().waitFor();
 
   await page.goBack();
-  await page.locator('.report-line[aria-current]').getByText('Server 1 loses power').waitFor();
+  await page.locator('.report-line[aria-current]').getByText('The leader loses power').waitFor();
   assert.deepEqual(await wholeTable(page), table);
+});
+
+test('workers compare three and five servers in maintenance, and a browser without them gets the same', async () => {
+  const tables = [];
+  for (const hasWorkers of [true, false]) {
+    const lab = await open('one-site');
+    const { page } = lab;
+    let workers = 0;
+    page.on('worker', () => (workers += 1));
+    if (!hasWorkers) await page.evaluate(() => (window.Worker = undefined));
+
+    await page.getByRole('link', { name: 'Three or five servers' }).click();
+    await page.getByLabel('Which failures').selectOption('maintenance');
+    await page.getByLabel('Seeds, at least').fill('1');
+    await lab.button('Try every failure').click();
+    tables.push(await wholeTable(page));
+
+    const [three, five] = await page.locator('.report-conclusions li:first-child').allTextContents();
+    assert.match(three, /in maintenance, does not survive 8 of 16/);
+    assert.match(five, /in maintenance, survives any other/);
+    assert.equal(workers > 0, hasWorkers);
+  }
+  assert.deepEqual(tables[0], tables[1]);
 });
 
 test('a wrong option is refused, and a long report shows progress and can be cancelled', async () => {

@@ -17,13 +17,15 @@ pub enum Edition {
     /// Servers tell each other whom they hear, and every simulation has a real server's rules.
     Third,
     /// The rules that [`crate::zab::election`] describes.
-    #[default]
     Fourth,
+    /// Each client of a deployment has its own share of the load, and its own order of servers.
+    #[default]
+    Fifth,
 }
 
 impl Edition {
     /// The edition of a real server.
-    pub const CURRENT: Edition = Edition::Fourth;
+    pub const CURRENT: Edition = Edition::Fifth;
 
     /// The edition of whatever was saved without naming one.
     pub const fn unnamed() -> Edition {
@@ -32,7 +34,7 @@ impl Edition {
 
     /// The earlier editions for which a scenario that names none may have been written, newest first.
     pub fn candidates_for_unnamed() -> impl Iterator<Item = Edition> {
-        [Edition::Third, Edition::Second].into_iter()
+        [Edition::Fourth, Edition::Third, Edition::Second].into_iter()
     }
 
     /// Its number in links and files.
@@ -42,12 +44,13 @@ impl Edition {
             Edition::Second => 2,
             Edition::Third => 3,
             Edition::Fourth => 4,
+            Edition::Fifth => 5,
         }
     }
 
     /// The edition with this number, if this version knows it.
     pub fn numbered(number: u64) -> Option<Edition> {
-        [Edition::First, Edition::Second, Edition::Third, Edition::Fourth]
+        [Edition::First, Edition::Second, Edition::Third, Edition::Fourth, Edition::Fifth]
             .into_iter()
             .find(|edition| edition.number() == number)
     }
@@ -80,6 +83,11 @@ impl Edition {
     /// Whether every server has a lineage and ends its final wait early. Before, the driver or the options decided.
     pub fn has_one_set_of_rules(self) -> bool {
         self >= Edition::Third
+    }
+
+    /// Whether a client of a deployment keeps its load. Before, any connected client took it over.
+    pub fn pins_load(self) -> bool {
+        self >= Edition::Fifth
     }
 
     /// Whether every simulation has TCP's timing and a real server's election connections. Before, only deployments

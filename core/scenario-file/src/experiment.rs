@@ -1,25 +1,25 @@
-//! An experiment as an address of the lab: `#/run/two-sites?seed=1&crash=site:A,after:5000,for:30000&v=4`.
+//! An experiment as an address of the lab: `#/run/two-sites?seed=1&crash=site:A,after:5000,for:30000&v=5`.
 
 use crate::json::to_json;
 use crate::setup::preset_of;
 use crate::{base64url, from_base64url};
 use serde_json::Value;
 use zebu_core::edition::Edition;
-use zebu_core::explore::Experiment;
+use zebu_core::explore::ExperimentSpec;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Deployment, Location, Preset};
-use zebu_core::sim::timed_fault::{Failure, TimedFault};
+use zebu_core::sim::timed_fault::{FailureSpec, FaultSpec};
 
 /// How the address of an experiment begins.
 pub const PREFIX: &str = "#/run/";
 
 /// The part of the lab's address from `#` on that opens an experiment shortly before its first fault.
-pub fn link(experiment: &Experiment) -> String {
+pub fn link(experiment: &ExperimentSpec) -> String {
     link_in(experiment, Edition::CURRENT)
 }
 
 /// Like [`link`], with the rules of any edition.
-pub fn link_in(Experiment { deployment, seed, faults }: &Experiment, edition: Edition) -> String {
+pub fn link_in(ExperimentSpec { deployment, seed, faults, .. }: &ExperimentSpec, edition: Edition) -> String {
     let mut options = vec![format!("seed={seed}")];
     options.extend(faults.iter().map(|fault| write_fault(fault, deployment)));
     options.extend((edition != Edition::unnamed()).then(|| format!("v={}", edition.number())));
@@ -30,7 +30,7 @@ pub fn link_in(Experiment { deployment, seed, faults }: &Experiment, edition: Ed
 ///
 /// # Errors
 /// The part that can't be understood.
-pub fn parse(hash: &str) -> Result<Experiment, &str> {
+pub fn parse(hash: &str) -> Result<ExperimentSpec, &str> {
     parse_with_edition(hash).map(|(experiment, _)| experiment)
 }
 
@@ -38,7 +38,7 @@ pub fn parse(hash: &str) -> Result<Experiment, &str> {
 ///
 /// # Errors
 /// Like [`parse`].
-pub fn parse_with_edition(hash: &str) -> Result<(Experiment, Edition), &str> {
+pub fn parse_with_edition(hash: &str) -> Result<(ExperimentSpec, Edition), &str> {
     let rest = hash.strip_prefix(PREFIX).ok_or(hash)?;
     let (path, query) = rest.split_once('?').unwrap_or((rest, ""));
     let deployment = read_deployment(path.trim_end_matches('/')).ok_or(path)?;
@@ -53,7 +53,7 @@ pub fn parse_with_edition(hash: &str) -> Result<(Experiment, Edition), &str> {
     }
 
     let edition = edition.unwrap_or(if seed.is_some() { Edition::unnamed() } else { Edition::CURRENT });
-    Ok((Experiment { deployment, seed: seed.unwrap_or(1), faults }, edition))
+    Ok((ExperimentSpec::new(deployment, seed.unwrap_or(1), faults), edition))
 }
 
 fn write_deployment(deployment: &Deployment) -> String {
@@ -77,7 +77,7 @@ fn read_deployment(text: &str) -> Option<Deployment> {
     })
 }
 
-fn write_fault(fault: &TimedFault, deployment: &Deployment) -> String {
+fn write_fault(fault: &FaultSpec, deployment: &Deployment) -> String {
     let write_location = |location: &Location| match location {
         Location::Server(id) => format!("server:{id}"),
         Location::Site(name) if name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-') => {
@@ -94,7 +94,7 @@ fn write_fault(fault: &TimedFault, deployment: &Deployment) -> String {
     format!("{name}={}", parts.join(","))
 }
 
-fn read_fault(name: &str, parts: &str, deployment: &Deployment) -> Option<TimedFault> {
+fn read_fault(name: &str, parts: &str, deployment: &Deployment) -> Option<FaultSpec> {
     // Some mail and chat programs encode the separators.
     let parts = parts.replace("%2C", ",").replace("%3A", ":");
 
@@ -113,5 +113,5 @@ fn read_fault(name: &str, parts: &str, deployment: &Deployment) -> Option<TimedF
             Some(_) => return None,
         }
     }
-    Some(TimedFault { what: Failure::from_parts(name, &locations, &numbers)?, after_ms, for_ms })
+    Some(FaultSpec::new(FailureSpec::from_parts(name, &locations, &numbers)?, after_ms, for_ms))
 }

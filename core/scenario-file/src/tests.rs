@@ -93,7 +93,7 @@ fn a_file_without_an_edition_has_the_present_rules_if_it_can() {
     assert_eq!(edition("", recorded), Ok((Edition::Second, String::new())));
     assert_eq!(edition(r#""edition": 3,"#, stall), Ok((Edition::Third, String::new())));
     assert!(matches!(edition("", stall), Ok((Edition::Second, warning)) if warning.contains("earlier releases")));
-    assert!(matches!(edition(r#""edition": 99,"#, ""), Err(Problem { mistake: Mistake::Range(1, 4), .. })));
+    assert!(matches!(edition(r#""edition": 99,"#, ""), Err(Problem { mistake: Mistake::Range(1, 5), .. })));
 }
 
 #[test]

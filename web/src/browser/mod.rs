@@ -14,6 +14,7 @@ pub mod presenter;
 pub mod progress;
 mod svg_painter;
 pub mod timers;
+pub mod worker;
 
 use gloo_events::EventListener;
 use wasm_bindgen::closure::Closure;

@@ -58,12 +58,17 @@ pub fn deployment(files: &[(&str, &[u8])]) -> Result<Import, ImportError> {
 
     deployment.servers = servers(&ensemble);
     remarks.extend(assign_sites(&mut deployment));
+    if keys.flag("readonlymode.enabled", false)? {
+        deployment.set_read_only(keys.flag("localSessionsEnabled", false)?);
+        remarks.extend((!deployment.read_only).then_some(Remark::ReadOnlyWithoutLocalSessions));
+    }
     deployment.validate()?;
 
     for entry in &file.entries {
         remarks.extend(remarks::check_spelling(&file, entry, &usage)?);
     }
     remarks.extend(remarks::not_simulated(&file));
+    remarks.retain(|remark| !deployment.read_only || *remark != Remark::NotSimulated("localSessionsEnabled"));
     Ok(Import { deployment, remarks })
 }
 

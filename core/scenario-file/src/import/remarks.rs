@@ -27,7 +27,6 @@ const NOT_SIMULATED: &[(&str, &[&str])] = &[
     ("oraclePath", &[]),
     ("quorum.auth.enableSasl", &["false"]),
     ("quorumCnxnTimeoutMs", &["-1"]),
-    ("readonlymode.enabled", &["false"]),
     ("reconfigEnabled", &["false"]),
     ("request_throttle_max_requests", &["0"]),
     ("sslQuorum", &["false"]),
@@ -56,6 +55,8 @@ pub enum Remark {
     OneSite,
     /// Each group became a site. Observers have no group, and are in the first site.
     GroupsAsSites,
+    /// Read-only mode is on, but no client can open a session in it without local sessions.
+    ReadOnlyWithoutLocalSessions,
     /// This key affects availability, but not the simulation.
     NotSimulated(&'static str),
     /// This line is ignored, but its key resembles `key`.
@@ -108,6 +109,9 @@ impl fmt::Display for Remark {
                 f.write_str("The file has only members. Assumed: tickTime=2000, initLimit=10, syncLimit=5.")
             }
             Remark::OneSite => f.write_str("The file doesn't say where the servers are. Assumed: one site."),
+            Remark::ReadOnlyWithoutLocalSessions => {
+                f.write_str("Read-only mode is left out: it accepts no client unless localSessionsEnabled=true.")
+            }
             Remark::GroupsAsSites => f.write_str("Assumed: each group is a site, and any observers are in site A."),
             Remark::NotSimulated(key) => write!(f, "{key} can affect availability, but is not simulated."),
             Remark::Misspelled { line, key } => write!(f, "Line {line} is ignored. Did you mean {key}?"),

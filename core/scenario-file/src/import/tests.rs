@@ -67,6 +67,8 @@ fn remarks_name_what_has_no_effect() {
     for (line, remark) in [
         ("leaderServes=no", Some(Remark::NotSimulated("leaderServes"))),
         ("leaderServes=yes", None),
+        ("readonlymode.enabled=true", Some(Remark::ReadOnlyWithoutLocalSessions)),
+        ("readonlymode.enabled=true\nlocalSessionsEnabled=true", None),
         ("serverId=1", None),
         ("sever.144=e:1:2", Some(Remark::Misspelled { line: 8, key: "server.N" })),
         ("maxSessiontimeot=1", Some(Remark::Misspelled { line: 8, key: "maxSessionTimeout" })),

@@ -4,7 +4,7 @@ use crate::compare;
 use crate::sim::command::Command;
 use crate::sim::fault::{ActiveFaults, Upcoming};
 use crate::sim::label::Labels;
-use crate::sim::timed_fault::{FaultCommand, TimedFaultError};
+use crate::sim::timed_fault::{FaultChange, FaultCommand, TimedFaultError};
 use crate::sim::trace::TraceRecord;
 use crate::sim::view::{Flight, WorldView};
 use crate::sim::{self, CommandError, Stepped, WorldSpec};
@@ -47,12 +47,20 @@ impl AnyWorld {
     ///
     /// # Errors
     /// Why it was refused; the world is then as it was.
-    pub fn fault_command(&mut self, command: &FaultCommand) -> Result<(), TimedFaultError> {
+    pub fn change_faults(&mut self, change: &FaultChange) -> Result<(), TimedFaultError> {
         let AnyWorld::ZooKeeper(world) = self else { return Err(TimedFaultError::OtherProtocol) };
-        match command {
-            FaultCommand::Inject(fault) => world.inject(fault),
-            FaultCommand::EndFault(index) => world.end_timed_fault(*index),
+        match change {
+            FaultChange::Inject(fault) => world.add_fault(fault),
+            FaultChange::EndFault(index) => world.end_timed_fault(*index),
         }
+    }
+
+    /// Like [`AnyWorld::change_faults`].
+    ///
+    /// # Errors
+    /// Like [`AnyWorld::change_faults`].
+    pub fn fault_command(&mut self, command: &FaultCommand) -> Result<(), TimedFaultError> {
+        self.change_faults(&command.clone().into())
     }
 
     /// ZooKeeper's world, if it is one.

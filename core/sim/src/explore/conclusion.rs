@@ -1,17 +1,17 @@
-//! Sums up a report in a few sentences.
+//! Which failures a deployment survives.
 
-use super::case::{Case, Scope};
-use super::report::{Report, Row};
+use super::outcomes::{Measure, Outcomes};
+use super::released::Case;
+use super::situation::{Scope, Situation};
 use super::trial::Stop;
 use crate::sim::check::Rule;
-use crate::sim::deployment::Location;
-use crate::sim::timed_fault::Failure;
+use crate::sim::deployment::{Deployment, Location};
+use crate::sim::timed_fault::FailureSpec;
 use alloc::vec::Vec;
 use core::fmt;
 
 /// What no conclusion accounts for.
-pub const NOT_MODELLED: &str =
-    "Not modelled: CPU time, Java's garbage collector, bandwidth, the size of the data, and DNS.";
+pub const NOT_MODELLED: &str = "Not modelled: CPU time, Java's garbage collector, the time to load the data, and DNS.";
 
 /// One sentence about a deployment. To survive means to take writes again while the failure lasts.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,74 +56,75 @@ impl Conclusion {
     }
 }
 
-impl Report {
-    /// What the rows show, the most important first.
-    pub fn conclusions(&self) -> Vec<Conclusion> {
-        let violation = |row: &Row| Some(Conclusion::Violates { rule: row.violation()?, case: row.case.clone() });
-        let mut all = Vec::from_iter(self.rows.iter().find_map(violation));
+/// A situation and its runs.
+pub(super) type Tried<'a> = (&'a Situation, Outcomes<'a>);
 
-        let Some(healthy) = self.rows.first() else { return all };
+impl Conclusion {
+    /// Those that name no case. `tried` begins with the healthy runs; `counted` has the same runs as the user sees them.
+    pub(super) fn of(deployment: &Deployment, tried: &[Tried<'_>], counted: &[Tried<'_>]) -> Vec<Conclusion> {
+        let Some((_, healthy)) = tried.first() else { return Vec::new() };
         if let Some(stop) = healthy.stop() {
-            all.push(Conclusion::FailsWithoutFault(stop));
-            return all;
-        }
-        if healthy.elections().worst + healthy.sessions_lost().worst > 0 {
-            all.push(Conclusion::UnstableWithoutFault);
+            return Vec::from([Conclusion::FailsWithoutFault(stop)]);
         }
 
+        let is_unstable = healthy.figure(Measure::Elections).worst + healthy.figure(Measure::SessionsLost).worst > 0;
+        let mut all = Vec::from_iter(is_unstable.then_some(Conclusion::UnstableWithoutFault));
         for scope in Scope::ALL {
-            self.conclude(*scope, &mut all);
+            conclude(deployment, *scope, tried, counted, &mut all);
         }
-        let longest = self.worst_single(|row| row.outage_us().unwrap_or_default().worst);
-        all.extend(longest.map(|(case, us)| Conclusion::LongestOutage { case, us }));
-        let most = self.worst_single(|row| row.sessions_lost().worst);
-        all.extend(most.map(|(case, sessions)| Conclusion::MostSessionsLost { case, sessions }));
         all
-    }
-
-    fn conclude(&self, scope: Scope, all: &mut Vec<Conclusion>) {
-        let rows = || self.rows.iter().filter(|row| row.case.scope() == scope);
-        let stopped: Vec<&Case> = rows().filter(|row| !row.keeps_taking_writes()).map(|row| &row.case).collect();
-        let tried = rows().count();
-        if stopped.is_empty() {
-            all.extend(match (scope, tried) {
-                (Scope::Site, 0) if self.rows.iter().any(|row| row.case.scope() == Scope::Server) => {
-                    Some(Conclusion::SingleSite)
-                }
-                // Even a single server takes writes again after a restart, so that is no news.
-                (Scope::Healthy | Scope::Restart, _) | (_, 0) => None,
-                _ => Some(Conclusion::Survives(scope)),
-            });
-            return;
-        }
-
-        let is_of_servers = |case: &&Case| case.failures().iter().all(|failure| Scope::of(failure) == Scope::Server);
-        if scope == Scope::Pair && self.deployment.servers.len() > 1 && !stopped.iter().any(is_of_servers) {
-            all.push(Conclusion::SurvivesTwoServers);
-        }
-
-        let mut needed: Vec<Location> = stopped.iter().filter_map(|case| lost_location(case)).cloned().collect();
-        let are_all_losses = needed.len() == stopped.len();
-        needed.dedup();
-        if !needed.is_empty() {
-            all.push(Conclusion::NeedsEachOf(needed));
-        }
-        if !are_all_losses {
-            all.push(Conclusion::StopsIn { scope, stopped: stopped.len(), tried });
-        }
-    }
-
-    /// The first single failure with the highest value, unless that is 0.
-    fn worst_single(&self, value: fn(&Row) -> u64) -> Option<(Case, u64)> {
-        let singles = self.rows.iter().filter(|row| matches!(row.case, Case::Single(_)));
-        let worst = singles.rev().max_by_key(|row| value(row))?;
-        (value(worst) > 0).then(|| (worst.case.clone(), value(worst)))
     }
 }
 
-fn lost_location(case: &Case) -> Option<&Location> {
-    match case {
-        Case::Single(Failure::Crash(of) | Failure::PowerOff(of) | Failure::CutOff(of)) => Some(of),
+fn conclude(
+    deployment: &Deployment,
+    scope: Scope,
+    lines: &[Tried<'_>],
+    counted: &[Tried<'_>],
+    all: &mut Vec<Conclusion>,
+) {
+    let (tried, stopped) = (count(counted, scope), stopped(lines, scope));
+    if stopped.is_empty() {
+        all.extend(match (scope, tried) {
+            (Scope::Site, 0) if count(lines, Scope::Server) > 0 => Some(Conclusion::SingleSite),
+            // Even a single server takes writes again after a restart, so that is no news.
+            (Scope::Healthy | Scope::Restart, _) | (_, 0) => None,
+            _ => Some(Conclusion::Survives(scope)),
+        });
+        return;
+    }
+
+    let is_of_servers = |one: &&Situation| one.faults().iter().all(|fault| Scope::of(&fault.what) == Scope::Server);
+    if scope == Scope::Pair && deployment.servers.len() > 1 && !stopped.iter().any(is_of_servers) {
+        all.push(Conclusion::SurvivesTwoServers);
+    }
+
+    let mut needed = Vec::new();
+    for location in stopped.iter().filter_map(|situation| lost_location(situation)) {
+        needed.extend((!needed.contains(location)).then(|| location.clone()));
+    }
+    let is_of_needed = |one: &&Situation| matches!(one, Situation::Single(fault) if fault.what.locations().iter().all(|of| needed.contains(of)));
+    let are_all_explained = stopped.iter().all(is_of_needed);
+
+    all.extend((!needed.is_empty()).then_some(Conclusion::NeedsEachOf(needed)));
+    if !are_all_explained {
+        all.push(Conclusion::StopsIn { scope, stopped: self::stopped(counted, scope).len(), tried });
+    }
+}
+
+fn count(lines: &[Tried<'_>], scope: Scope) -> usize {
+    lines.iter().filter(|(situation, _)| situation.scope() == scope).count()
+}
+
+fn stopped<'a>(lines: &[Tried<'a>], scope: Scope) -> Vec<&'a Situation> {
+    let stopped = lines.iter().filter(|(situation, outcomes)| situation.scope() == scope && outcomes.stop().is_some());
+    stopped.map(|(situation, _)| *situation).collect()
+}
+
+fn lost_location(situation: &Situation) -> Option<&Location> {
+    let Situation::Single(fault) = situation else { return None };
+    match &fault.what {
+        FailureSpec::Crash(of) | FailureSpec::PowerOff(of) | FailureSpec::CutOff(of) => Some(of),
         _ => None,
     }
 }

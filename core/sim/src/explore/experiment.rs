@@ -4,21 +4,23 @@ use super::timing::Timing;
 use super::trial::{Trial, TrialOutcome};
 use crate::scenario::{Run, RunAction, Setup};
 use crate::sim::deployment::{Deployment, DeploymentError};
-use crate::sim::timed_fault::{TimedFault, TimedFaultError};
+use crate::sim::timed_fault::{FaultSpec, TimedFaultError};
 use crate::sim::{World, WorldSpec};
 use alloc::vec::Vec;
 use core::fmt;
+use serde::{Deserialize, Serialize};
 use zebu_protocol::time::Instant;
 
 /// Everything that determines a run of a deployment.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Experiment {
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ExperimentSpec {
     /// What runs.
     pub deployment: Deployment,
     /// The seed of all random numbers.
     pub seed: u64,
     /// They are injected at time 0, in this order.
-    pub faults: Vec<TimedFault>,
+    pub faults: Vec<FaultSpec>,
 }
 
 /// Why an experiment can't run.
@@ -30,7 +32,12 @@ pub enum ExperimentError {
     Fault(TimedFaultError),
 }
 
-impl Experiment {
+impl ExperimentSpec {
+    /// An experiment. It may be invalid.
+    pub fn new(deployment: Deployment, seed: u64, faults: Vec<FaultSpec>) -> ExperimentSpec {
+        ExperimentSpec { deployment, seed, faults }
+    }
+
     /// The same as a run. Its steps only inject the faults.
     ///
     /// # Errors
@@ -49,7 +56,7 @@ impl Experiment {
         let spec = WorldSpec { trace: false, ..self.deployment.world_spec(self.seed) };
         let mut world = World::deployed(&self.deployment, spec).map_err(ExperimentError::Deployment)?;
         for fault in &self.faults {
-            world.inject(fault).map_err(ExperimentError::Fault)?;
+            world.add_fault(fault).map_err(ExperimentError::Fault)?;
         }
         Ok(world)
     }
@@ -59,7 +66,7 @@ impl Experiment {
         Instant(self.timing().end().saturating_mul(1000))
     }
 
-    /// Runs it to its [end](Experiment::end).
+    /// Runs it to its [end](ExperimentSpec::end).
     ///
     /// # Errors
     /// The deployment or a fault is invalid.

@@ -1,16 +1,22 @@
-//! Makes a report in small steps, so that a page can stay responsive.
+//! Makes a report in small steps, or from runs that other threads execute.
 
-use super::case::Case;
-use super::experiment::ExperimentError;
+use super::experiment::{ExperimentError, ExperimentSpec};
+use super::line::Line;
 use super::options::Options;
-use super::report::{Report, Row};
+use super::outcomes::Outcomes;
+use super::plan::{self, PlannedRun};
+use super::report::Report;
+use super::situation::Situation;
 use super::timing::Timing;
 use super::trial::{Trial, TrialOutcome};
 use crate::sim::deployment::Deployment;
-use crate::sim::timed_fault::TimedFault;
+use crate::sim::timed_fault::{FaultSpec, MAX_LOSS_PERCENT, TimedFault};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
 use core::ops::RangeInclusive;
+use serde::{Deserialize, Serialize};
+use zebu_protocol::id::ServerId;
 
 /// The longest time that the timeouts may demand for one failure.
 const MAX_RUN_SECONDS: u64 = 1800;
@@ -20,11 +26,32 @@ const MAX_WRITES: u64 = 200_000;
 
 /// A report in progress.
 pub struct Exploration {
-    report: Report,
-    cases: Vec<Case>,
-    /// The finished runs of the next row.
+    deployment: Deployment,
+    options: Options,
+    leaders: Vec<ServerId>,
+    runs: Vec<PlannedRun>,
+    /// Those of the first runs.
     outcomes: Vec<TrialOutcome>,
     trial: Option<Trial>,
+    report: Option<Report>,
+}
+
+/// One run of a report, which another thread can execute.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Task {
+    experiment: ExperimentSpec,
+    may_end_early: bool,
+}
+
+impl Task {
+    /// Executes it.
+    ///
+    /// # Errors
+    /// The simulator refuses it.
+    pub fn run(&self) -> Result<TrialOutcome, ExperimentError> {
+        let (mut trial, mut budget) = (self.experiment.trial()?, u64::MAX);
+        Ok(trial.advance(&mut budget, self.may_end_early).unwrap_or_else(|| trial.run_to_end()))
+    }
 }
 
 /// How far a report is.
@@ -55,32 +82,47 @@ impl Exploration {
     pub fn new(deployment: &Deployment, options: Options) -> Result<Exploration, ExploreError> {
         let ensemble = deployment.validate().map_err(ExperimentError::Deployment)?;
         check_options(options)?;
-        check_length(deployment, &[])?;
+        check_length(deployment, Timing::new(deployment, &[]).end() + deployment.transfer_time().as_millis() as u64)?;
 
         let ids = deployment.servers.iter().map(|server| server.id);
-        let leaders = ids.filter(|id| deployment.leader.map_or(ensemble.may_lead(*id), |one| one == *id)).collect();
-        let report = Report { deployment: deployment.clone(), options, rows: Vec::new(), leaders };
-        Ok(Exploration { report, cases: Case::all(deployment, options), outcomes: Vec::new(), trial: None })
+        let leaders =
+            Vec::from_iter(ids.filter(|id| deployment.leader.map_or(ensemble.may_lead(*id), |one| one == *id)));
+        let runs = plan::all(deployment, &ensemble, &leaders, options);
+        let deployment = deployment.clone();
+        Ok(Exploration { deployment, options, leaders, runs, outcomes: Vec::new(), trial: None, report: None })
     }
 
-    /// Plans a report with one row for each list of faults, instead of all failures.
+    /// Plans a report with one line for each list of faults, instead of all failures.
     ///
     /// # Errors
     /// Like [`Exploration::new`], or a fault is invalid.
+    pub fn of_given(
+        deployment: &Deployment,
+        options: Options,
+        lines: Vec<Vec<FaultSpec>>,
+    ) -> Result<Exploration, ExploreError> {
+        let mut exploration = Exploration::new(deployment, Options { pairs: false, maintenance: false, ..options })?;
+        exploration.runs.truncate(exploration.healthy_runs());
+        for situation in lines.into_iter().map(Situation::Given) {
+            let experiment = situation.experiment(deployment, exploration.leaders[0], 1);
+            experiment.world()?;
+            check_length(deployment, Timing::new(deployment, &experiment.faults).end())?;
+            exploration.runs.extend(plan::runs(situation, &exploration.leaders, options));
+        }
+        Ok(exploration)
+    }
+
+    /// Like [`Exploration::of_given`].
+    ///
+    /// # Errors
+    /// Like [`Exploration::of_given`].
     pub fn of_faults(
         deployment: &Deployment,
         options: Options,
         rows: Vec<Vec<TimedFault>>,
     ) -> Result<Exploration, ExploreError> {
-        let mut exploration = Exploration::new(deployment, Options { pairs: false, ..options })?;
-        exploration.cases.truncate(1);
-        for case in rows.into_iter().map(Case::Given) {
-            let experiment = exploration.report.experiment(&case, 0);
-            experiment.world()?;
-            check_length(deployment, &experiment.faults)?;
-            exploration.cases.push(case);
-        }
-        Ok(exploration)
+        let lines = rows.into_iter().map(|faults| faults.into_iter().map(FaultSpec::from).collect());
+        Exploration::of_given(deployment, options, lines.collect())
     }
 
     /// Executes at most this many events. The report doesn't depend on how the work is divided.
@@ -88,42 +130,60 @@ impl Exploration {
     /// # Errors
     /// The simulator refuses a run.
     pub fn advance(&mut self, mut events: u64) -> Result<(), ExploreError> {
-        while let Some(case) = self.cases.get(self.report.rows.len()) {
+        while let Some(Task { experiment, may_end_early }) = self.task(self.outcomes.len()) {
             let trial = match &mut self.trial {
                 Some(trial) => trial,
-                None => self.trial.insert(self.report.experiment(case, self.outcomes.len()).trial()?),
+                None => self.trial.insert(experiment.trial()?),
             };
-            // A given fault, such as a flapping link, may disturb a run that looks steady.
-            let may_end_early = !matches!(case, Case::Given(_));
             let Some(outcome) = trial.advance(&mut events, may_end_early) else { break };
-
-            self.trial = None;
-            self.outcomes.push(outcome);
-            if self.outcomes.len() == self.report.runs_per_row() {
-                self.end_row(case.clone());
-            }
+            self.record(outcome);
         }
         Ok(())
     }
 
-    fn end_row(&mut self, case: Case) {
-        let row = Row { case, outcomes: core::mem::take(&mut self.outcomes) };
-        if row.case == Case::Healthy && !row.keeps_taking_writes() {
-            // The other rows would blame their failures for it.
-            self.cases.truncate(1);
+    /// The run with this number, from 0 to [`Progress::total`].
+    pub fn task(&self, number: usize) -> Option<Task> {
+        let PlannedRun { situation, leader, seed } = self.runs.get(number)?;
+        let experiment = situation.experiment(&self.deployment, *leader, *seed);
+        Some(Task { experiment, may_end_early: situation.may_end_early() })
+    }
+
+    /// Takes the outcome of the task with the number [`Progress::done`].
+    pub fn record(&mut self, outcome: TrialOutcome) {
+        if self.report.is_some() {
+            return;
         }
-        self.report.rows.push(row);
+        self.trial = None;
+        self.outcomes.push(outcome);
+
+        if self.outcomes.len() == self.healthy_runs() && Outcomes(&self.outcomes).stop().is_some() {
+            // The other lines would blame their failures for it.
+            self.runs.truncate(self.outcomes.len());
+        }
+        if self.outcomes.len() == self.runs.len() {
+            self.report = Some(self.make_report());
+        }
+    }
+
+    fn healthy_runs(&self) -> usize {
+        self.runs.iter().take_while(|run| *run.situation == Situation::Healthy).count()
+    }
+
+    fn make_report(&self) -> Report {
+        let mut outcomes = self.outcomes.iter().copied();
+        let line = |runs: &[PlannedRun]| Line::new(runs.to_vec(), outcomes.by_ref().take(runs.len()).collect());
+        let lines = self.runs.chunk_by(|a, b| Arc::ptr_eq(&a.situation, &b.situation)).map(line).collect();
+        Report::new(self.deployment.clone(), self.options, self.leaders.clone(), lines)
     }
 
     /// How far it is.
     pub fn progress(&self) -> Progress {
-        let runs = self.report.runs_per_row();
-        Progress { done: self.report.rows.len() * runs + self.outcomes.len(), total: self.cases.len() * runs }
+        Progress { done: self.outcomes.len(), total: self.runs.len() }
     }
 
     /// The report, once it is complete.
     pub fn report(&self) -> Option<&Report> {
-        (self.report.rows.len() == self.cases.len()).then_some(&self.report)
+        self.report.as_ref()
     }
 
     /// Executes all remaining runs.
@@ -132,7 +192,7 @@ impl Exploration {
     /// Like [`Exploration::advance`].
     pub fn finish(mut self) -> Result<Report, ExploreError> {
         self.advance(u64::MAX)?;
-        Ok(self.report)
+        Ok(self.report.take().unwrap_or_else(|| self.make_report()))
     }
 }
 
@@ -142,11 +202,13 @@ fn check_options(options: Options) -> Result<(), ExploreError> {
     };
     check("seeds", options.seeds, Options::SEEDS)?;
     check("slow_disk_ms", options.slow_disk_ms, Options::DELAYS_MS)?;
+    check("pause_ms", options.pause_ms, Options::DELAYS_MS)?;
+    check("loss_percent", options.loss_percent, 1..=MAX_LOSS_PERCENT)?;
     check("slow_network_ms", options.slow_network_ms, Options::DELAYS_MS)
 }
 
-fn check_length(deployment: &Deployment, faults: &[TimedFault]) -> Result<(), ExploreError> {
-    let seconds = Timing::new(deployment, faults).end().div_ceil(1000);
+fn check_length(deployment: &Deployment, ms: u64) -> Result<(), ExploreError> {
+    let seconds = ms.div_ceil(1000);
     let limit = MAX_RUN_SECONDS.min(MAX_WRITES / u64::from(deployment.load.writes_per_second));
     if seconds > limit { Err(ExploreError::TooLong { seconds, limit }) } else { Ok(()) }
 }
@@ -167,7 +229,7 @@ impl fmt::Display for ExploreError {
             Self::TooLong { seconds, limit } => write!(
                 f,
                 "each failure would have to be observed for {seconds} s, and the limit at this load is {limit} s; \
-                 lower syncLimit, the session timeout or the writes per second"
+                 lower syncLimit, the session timeout, the size of the data or the writes per second"
             ),
         }
     }

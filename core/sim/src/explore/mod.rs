@@ -1,25 +1,40 @@
 //! Answers what happens to a deployment if something fails.
 //!
-//! An [`Exploration`] tries each [`Case`] in several [`Experiment`]s. Their [`TrialOutcome`]s make one [`Row`] of the
-//! [`Report`], and the rows lead to [`Conclusion`]s.
+//! An [`Exploration`] tries each [`Situation`] in several [`ExperimentSpec`]s. Their [`TrialOutcome`]s make the
+//! [`Line`]s of the [`Report`], and the lines lead to [`Finding`]s.
 
-mod case;
+mod apache;
 mod conclusion;
 mod experiment;
 mod exploration;
+mod finding;
+mod line;
 mod options;
+mod outcomes;
+mod plan;
+mod released;
 mod report;
+mod role;
+mod side_by_side;
+mod situation;
 #[cfg(test)]
 mod tests;
 mod timing;
 mod trial;
 
-pub use case::{Case, RESTART_MS, RestartOrder, Scope};
+pub use apache::{Apache, Difference};
 pub use conclusion::{Conclusion, NOT_MODELLED};
-pub use experiment::{Experiment, ExperimentError};
-pub use exploration::{Exploration, ExploreError, Progress};
+pub use experiment::{ExperimentError, ExperimentSpec};
+pub use exploration::{Exploration, ExploreError, Progress, Task};
+pub use finding::{Finding, HOLDS_FOR};
+pub use line::Line;
 pub use options::Options;
-pub use report::{Figure, Report, Row};
+pub use outcomes::{Figure, Measure, Outcomes};
+pub use released::{Case, Experiment, Row};
+pub use report::Report;
+pub use role::{AnyServer, Article, Mention, Role};
+pub use side_by_side::{SharedLine, side_by_side};
+pub use situation::{RESTART_MS, RestartOrder, Scope, Situation};
 pub use trial::{Stop, TrialOutcome};
 
 // The old name.

@@ -10,6 +10,12 @@ pub struct Options {
     pub seeds: u32,
     /// Whether each pair of failures is tried too.
     pub pairs: bool,
+    /// Whether each failure of a server is also tried while another server is in maintenance.
+    pub maintenance: bool,
+    /// How long a server pauses.
+    pub pause_ms: u32,
+    /// The share of packets that a lossy link loses.
+    pub loss_percent: u32,
     /// How much longer a slow disk takes for a sync.
     pub slow_disk_ms: u32,
     /// How much longer a slow message takes, in each direction.
@@ -26,6 +32,14 @@ impl Options {
 
 impl Default for Options {
     fn default() -> Options {
-        Options { seeds: 3, pairs: false, slow_disk_ms: 1000, slow_network_ms: 200 }
+        Options {
+            seeds: 3,
+            pairs: false,
+            maintenance: false,
+            pause_ms: 8000,
+            loss_percent: 5,
+            slow_disk_ms: 1000,
+            slow_network_ms: 200,
+        }
     }
 }

@@ -1,7 +1,7 @@
 use super::*;
 use crate::sim::check::Rule;
 use crate::sim::deployment::{Deployment, Location, Preset, Site};
-use crate::sim::timed_fault::{Failure, TimedFault};
+use crate::sim::timed_fault::{Failure, FailureSpec, FaultSpec, TimedFault};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use zebu_protocol::config::BrokenRule;
@@ -50,7 +50,10 @@ fn two_sites_depend_on_the_larger_one_and_whole_runs_confirm_each_row() {
     let report = report(&Deployment { leader: Some(ServerId(5)), ..Preset::TwoSites.deployment() });
     assert_eq!(sentences(&report)[..2], ["Survives any one server.", "Does not survive the loss of site A."]);
 
-    let figures = |outcome: TrialOutcome| TrialOutcome { latency_us: None, ..outcome };
+    let figures = |run: TrialOutcome| {
+        let clients = Vec::from_iter(run.sites().iter().map(|site| (site.disconnected, site.locks_lost)));
+        (run.stop, run.outage_us, run.sessions_lost, run.elections, clients)
+    };
     for row in &report.rows {
         let whole = report.worst_experiment(row).outcome().unwrap();
         assert_eq!(figures(whole), figures(row.outcomes[0]), "{}", row.case);
@@ -116,8 +119,9 @@ fn every_case_can_run_with_observers_and_sites_without_servers() {
     let mut deployment = Preset::ThreeRegions.deployment();
     deployment.sites.extend([("D", 1), ("E", 1), ("F", 0)].map(|(name, clients)| Site { name: name.into(), clients }));
     let longest = *Options::DELAYS_MS.end();
-    for case in Case::all(&deployment, Options { slow_disk_ms: longest, ..Options::default() }) {
-        assert!(case.experiment(&deployment, ServerId(1), 1).world().is_ok(), "{case}");
+    let options = Options { slow_disk_ms: longest, maintenance: true, seeds: 1, ..Options::default() };
+    for run in plan::all(&deployment, &deployment.validate().unwrap(), &[ServerId(1)], options) {
+        assert!(run.situation.experiment(&deployment, run.leader, 1).world().is_ok(), "{run:?}");
     }
 }
 
@@ -152,4 +156,121 @@ fn endless_timeouts_and_wrong_options_are_refused() {
     deployment.timeouts.sync_limit = 10_000;
     let refusal = Exploration::new(&deployment, Options::default());
     assert!(matches!(refusal, Err(ExploreError::TooLong { limit: 1800, .. })));
+}
+
+fn line<'a>(report: &'a Report, name: &str) -> Outcomes<'a> {
+    report.lines_by_role().iter().find(|line| line.to_string() == name).expect(name).outcomes()
+}
+
+fn outcome_of(deployment: &Deployment, faults: &[FaultSpec]) -> TrialOutcome {
+    let outcome = Situation::Given(faults.to_vec()).experiment(deployment, ServerId(3), 1).outcome().unwrap();
+    assert_eq!(outcome.violation, None);
+    outcome
+}
+
+#[test]
+fn equal_servers_share_a_line_and_the_worst_comes_first() {
+    let report = report(&with_servers(3));
+    let lines = report.lines_by_role();
+    assert_eq!(lines[0].to_string(), "the leader loses power");
+    assert_eq!(lines.iter().map(|line| line.runs().len()).sum::<usize>(), report.lines().len() * 3);
+    assert_eq!(lines.len(), 1 + 2 * 8 + 2 * 3 + 2);
+
+    assert!(line(&report, "the leader loses power").figure(Measure::Outage).median > 9_000_000);
+    assert_eq!(line(&report, "a follower loses power").figure(Measure::Outage).worst, 0);
+    assert!(line(&report, "a follower loses power").figure(Measure::WriteWait).worst > 6_000_000);
+    assert_eq!(line(&report, "the leader crashes").figure(Measure::Disconnected).median, 6);
+    assert!(lines.iter().all(|line| line.outcomes().stop().is_none() && line.outcomes().violation().is_none()));
+}
+
+#[test]
+fn servers_that_differ_have_their_own_lines() {
+    let mut deployment = Deployment { leader: Some(ServerId(3)), ..with_servers(3) };
+    deployment.servers[0].weight = Some(3);
+    let report = report(&deployment);
+    assert_eq!(line(&report, "a follower (server 1) crashes").stop(), Some(Stop::NoQuorum));
+    assert_eq!(line(&report, "a follower (server 2 or 3) crashes").stop(), None);
+}
+
+#[test]
+fn only_five_servers_survive_a_failure_during_maintenance() {
+    let findings = |mut deployment: Deployment| {
+        deployment.servers.iter_mut().for_each(|server| server.site = "A".into());
+        deployment.load.writes_per_second = 2;
+        let options = Options { seeds: 1, maintenance: true, ..Options::default() };
+        let report = Exploration::new(&deployment, options).unwrap().finish().unwrap();
+
+        let pairs = report.lines().iter().filter(|line| matches!(line.situation(), Situation::Maintenance(_)));
+        assert_eq!(pairs.count(), 2 * 8, "each failure of the leader and of a follower");
+        report.findings()[0].to_string()
+    };
+    assert!(findings(with_servers(3)).starts_with("With one server in maintenance, does not survive"));
+    assert_eq!(findings(Preset::TwoSites.deployment()), "With one server in maintenance, survives any other.");
+}
+
+#[test]
+fn the_load_of_a_dark_site_stays_there() {
+    let dark = FailureSpec::CutOff(Location::Site("B".into()));
+    let outcome = outcome_of(&Preset::TwoSites.deployment(), &[dark.into()]);
+    let [near, far] = outcome.sites() else { panic!("two sites") };
+    assert!(near.write_wait_us.unwrap() < 1_000_000 && near.locks_lost == 0, "{near:?}");
+    assert_eq!((far.write_wait_us, far.disconnected, far.sessions_lost, far.locks_lost), (None, 4, 4, 4));
+}
+
+#[test]
+fn curator_gives_up_locks_although_no_session_expires() {
+    let down_for = |ms| {
+        let crash = FaultSpec::new(FailureSpec::Crash(Location::Site("A".into())), 0, Some(ms));
+        let outcome = outcome_of(&with_servers(3), &[crash]);
+        (outcome.sessions_lost, outcome.sites()[0].locks_lost)
+    };
+    assert_eq!([down_for(10_000), down_for(30_000)], [(0, 0), (0, 6)]);
+}
+
+#[test]
+fn a_server_with_an_empty_disk_waits_for_the_data_even_beyond_init_limit() {
+    let lost = [FaultSpec::new(FailureSpec::LostDisk(server(1)), 0, Some(2000))];
+    let seconds = |data_mb| {
+        let deployment = Deployment { data_mb, bandwidth_mbit: 100, ..with_servers(3) };
+        outcome_of(&deployment, &lost).catch_up_us.unwrap() / 1_000_000
+    };
+    assert_eq!([0, 100, 2000].map(seconds), [0, 8, 160]);
+
+    let restart = [
+        FaultSpec::new(FailureSpec::Crash(server(1)), 0, Some(2000)),
+        FaultSpec::new(FailureSpec::Crash(server(2)), 5000, None),
+    ];
+    let outcome = outcome_of(&Deployment { data_mb: 5000, ..with_servers(3) }, &restart);
+    assert!(outcome.outage_us < 2_000_000, "a restart needs no snapshot: {outcome:?}");
+}
+
+#[test]
+fn full_disks_stop_writes_until_they_have_room() {
+    let full = |for_ms| [1, 2].map(|id| FaultSpec::new(FailureSpec::FullDisk(server(id)), 0, for_ms));
+    assert_eq!(outcome_of(&with_servers(3), &full(None)).stop, Some(Stop::NoQuorum));
+    assert_eq!(outcome_of(&with_servers(3), &full(Some(5000))).stop, None);
+}
+
+#[test]
+fn only_in_read_only_mode_does_a_dark_site_read() {
+    let reads = |read_only| {
+        let mut deployment = Preset::TwoSites.deployment();
+        deployment.load.reads_per_second = 10;
+        deployment.set_read_only(read_only);
+        let dark = outcome_of(&deployment, &[FailureSpec::CutOff(Location::Site("B".into())).into()]).sites()[1];
+        assert_eq!(dark.write_wait_us, None);
+        dark.read_wait_us.is_some()
+    };
+    assert_eq!([false, true].map(reads), [false, true]);
+}
+
+#[test]
+fn clients_leave_a_read_only_server_for_one_that_takes_writes() {
+    let mut deployment = with_servers(3);
+    deployment.set_read_only(true);
+    let report = report(&deployment);
+    for line in report.lines_by_role() {
+        assert_eq!(line.outcomes().violation(), None, "{line}");
+        assert_ne!(line.outcomes().figure(Measure::WriteWait).worst, Figure::ENDLESS, "{line}");
+    }
 }

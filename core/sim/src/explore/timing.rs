@@ -1,7 +1,7 @@
 //! Derives the times of a run from the deployment's timeouts. All times are milliseconds.
 
 use crate::sim::deployment::Deployment;
-use crate::sim::timed_fault::{Failure, TimedFault};
+use crate::sim::timed_fault::{FailureSpec, FaultSpec};
 
 /// An election, a synchronisation and a new connection take fewer round trips and syncs than this.
 const RECOVERY_STEPS: u64 = 16;
@@ -23,6 +23,8 @@ pub(super) struct Timing {
     session: u64,
     /// What `initLimit` adds. Only with several faults can a server elect a leader that it then can't join.
     failed_join: u64,
+    /// How long a server with an empty disk waits for the data.
+    transfer: u64,
     /// The time between two writes.
     interval: u64,
     /// The longest round trip and the longest sync.
@@ -34,16 +36,18 @@ pub(super) struct Timing {
 }
 
 impl Timing {
-    pub fn new(deployment: &Deployment, faults: &[TimedFault]) -> Timing {
+    pub fn new(deployment: &Deployment, faults: &[FaultSpec]) -> Timing {
         let tick = u64::from(deployment.timeouts.tick_ms);
         let init_limit = tick * u64::from(deployment.timeouts.init_limit);
         let lasting = faults.iter().filter(|fault| fault.for_ms.is_none()).count();
-        let end = |fault: &TimedFault| u64::from(fault.after_ms) + u64::from(fault.for_ms.unwrap_or(0));
+        let end = |fault: &FaultSpec| u64::from(fault.after_ms) + u64::from(fault.for_ms.unwrap_or(0));
+        let needs_snapshot = faults.iter().any(|fault| matches!(fault.what, FailureSpec::LostDisk(_)));
         Timing {
             tick,
             sync_limit: tick * u64::from(deployment.timeouts.sync_limit),
             session: deployment.granted_session_ms().into(),
             failed_join: if lasting > 1 { init_limit.min(MAX_RECOVERY_TIME) } else { 0 },
+            transfer: if needs_snapshot { deployment.transfer_time().as_millis() as u64 } else { 0 },
             interval: 1000u64.div_ceil(deployment.load.writes_per_second.max(1).into()),
             step: longest_step(deployment),
             delay: faults.iter().map(|fault| delay_of(&fault.what)).sum(),
@@ -70,7 +74,7 @@ impl Timing {
     /// When the run ends. The timeout of a silent server's sessions only begins when the leader gives the server up.
     pub fn end(&self) -> u64 {
         let noticed = self.sync_limit.max(self.client_patience());
-        noticed.saturating_add(self.last_change() + self.failed_join + self.session + self.last_part())
+        noticed.saturating_add(self.last_change() + self.transfer + self.failed_join + self.session + self.last_part())
     }
 
     /// The part of a run after all timeouts. An ensemble that confirms no write in it has stopped.
@@ -101,11 +105,11 @@ fn longest_step(deployment: &Deployment) -> u64 {
     (u64::from(trip) + u64::from(sync)).div_ceil(1000)
 }
 
-fn delay_of(failure: &Failure) -> u64 {
+fn delay_of(failure: &FailureSpec) -> u64 {
     match failure {
-        Failure::SlowDisk { delay_ms, .. }
-        | Failure::SlowNetwork { delay_ms, .. }
-        | Failure::SlowLink { delay_ms, .. } => (*delay_ms).into(),
+        FailureSpec::SlowDisk { delay_ms, .. }
+        | FailureSpec::SlowNetwork { delay_ms, .. }
+        | FailureSpec::SlowLink { delay_ms, .. } => (*delay_ms).into(),
         _ => 0,
     }
 }

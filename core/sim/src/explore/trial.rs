@@ -3,14 +3,17 @@
 use super::timing::Timing;
 use crate::sim::World;
 use crate::sim::check::Rule;
-use crate::sim::load::{Measurements, Obstacle, Sample};
+use crate::sim::deployment::MAX_SITES;
+use crate::sim::load::{Measurements, Obstacle, Sample, SiteOutcome};
 use core::fmt;
+use core::time::Duration;
+use serde::{Deserialize, Serialize};
 use zebu_protocol::time::Instant;
 
 const SAMPLE_MS: u64 = Sample::LENGTH.as_millis() as u64;
 
 /// What the clients experienced in one run, from its first fault on.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct TrialOutcome {
     /// Why there are no writes in the end, if so.
@@ -25,10 +28,14 @@ pub struct TrialOutcome {
     pub elections: u32,
     /// The first violated invariant.
     pub violation: Option<Rule>,
+    /// The longest time from the start of a server with an empty disk until it served. `None` if one never did.
+    pub catch_up_us: Option<u64>,
+    sites: [SiteOutcome; MAX_SITES as usize],
+    site_count: usize,
 }
 
 /// Why writes have stopped.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Stop {
     /// No server reaches a quorum.
     NoQuorum,
@@ -41,6 +48,11 @@ pub enum Stop {
 }
 
 impl TrialOutcome {
+    /// What the clients of each site experienced, in the order of the deployment's sites.
+    pub fn sites(&self) -> &[SiteOutcome] {
+        self.sites.get(..self.site_count).unwrap_or_default()
+    }
+
     /// Whether writes are confirmed in the end, perhaps after an outage.
     pub fn keeps_taking_writes(&self) -> bool {
         self.stop.is_none()
@@ -90,13 +102,24 @@ impl Trial {
             && self.samples_since(since).iter().all(is_calm)
             && self.longest_outage_us(since) == 0
             && self.world.is_everyone_connected()
+            && self
+                .world
+                .site_outcomes(instant(since))
+                .iter()
+                .all(|site| site.write_wait_us.and(site.read_wait_us).is_some())
     }
 
     fn outcome(&self) -> TrialOutcome {
         let first_change = self.timing.first_change();
         let total = |field: fn(&Sample) -> u32| self.samples_since(first_change).iter().map(field).sum();
         let latency_us = self.latency_us(self.timing.steady_part()).or(self.latency_us(self.timing.last_part()));
+        let found = self.world.site_outcomes(instant(self.reached_ms.saturating_sub(self.timing.last_part())));
+        let catch_up = self.world.measurements().map_or(Some(Duration::ZERO), Measurements::catch_up);
+
         TrialOutcome {
+            catch_up_us: catch_up.map(|time| time.as_micros() as u64),
+            sites: core::array::from_fn(|index| found.get(index).copied().unwrap_or(SiteOutcome::UNHARMED)),
+            site_count: found.len(),
             stop: latency_us.is_none().then(|| self.stop()),
             outage_us: self.longest_outage_us(first_change),
             sessions_lost: total(|sample| sample.expired_sessions),

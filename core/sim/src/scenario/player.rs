@@ -195,7 +195,7 @@ impl Player {
             RunAction::Give(command) => self.give(command)?,
             RunAction::Press(action) => self.commands(action)?.iter().try_for_each(|command| self.give(command))?,
             RunAction::Inject(_) | RunAction::EndFault(_) => {
-                let result = action.fault_command().map_or(Ok(()), |command| self.world.fault_command(&command));
+                let result = action.fault_change().map_or(Ok(()), |change| self.world.change_faults(&change));
                 result.map_err(|error| self.error(error.to_string()))?;
             }
         }

@@ -6,7 +6,7 @@ use crate::scenario::setup::Setup;
 use crate::scenario::{Action, Challenge, Condition, Question, Selector, Text, Textbook};
 use crate::sim::command::Command;
 use crate::sim::deployment::{Deployment, DeploymentError};
-use crate::sim::timed_fault::FaultCommand;
+use crate::sim::timed_fault::{FaultChange, FaultCommand};
 use crate::sim::{PublishedBug, WorldSpec};
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -189,7 +189,7 @@ impl Run {
     pub fn from_parts(Scenario { name, title, about, world, challenge, steps }: Scenario, extras: &Extras) -> Run {
         let step = |(index, Step { note, predict, textbook, what })| {
             let fault = extras.fault_step(index).filter(|_| matches!(what, StepAction::Events(_)));
-            let what = fault.cloned().map_or_else(|| RunAction::from(what), RunAction::from);
+            let what = fault.cloned().map_or_else(|| RunAction::from(what), |fault| FaultChange::from(fault).into());
             RunStep { note, predict, textbook, ..what.into() }
         };
         let steps = steps.into_iter().enumerate().map(step).collect();
@@ -209,8 +209,11 @@ impl Run {
             steps: self.steps().iter().cloned().map(step).collect(),
         };
 
-        let faults =
-            self.steps().iter().enumerate().filter_map(|(index, step)| Some((index, step.what.fault_command()?)));
+        let faults = self
+            .steps()
+            .iter()
+            .enumerate()
+            .filter_map(|(index, step)| Some((index, FaultCommand::nearest(step.what.fault_change()?))));
         let (deployment, setup) = (self.setup().deployment().cloned(), self.setup());
         (scenario, Extras { deployment, fault_steps: faults.collect(), bug: setup.bug(), edition: setup.edition() })
     }

@@ -5,7 +5,7 @@ use crate::scenario::anchor::Anchor;
 use crate::scenario::setup::Setup;
 use crate::scenario::{Action, Challenge, Condition, Question, Selector, Text, Textbook};
 use crate::sim::command::Command;
-use crate::sim::timed_fault::{FaultCommand, TimedFault};
+use crate::sim::timed_fault::{FaultChange, FaultSpec};
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
@@ -60,7 +60,7 @@ pub enum RunAction {
     /// Give exactly this command.
     Give(Command),
     /// Schedule a fault with a duration.
-    Inject(TimedFault),
+    Inject(FaultSpec),
     /// End or cancel the fault with this index in [`World::timed_faults`](crate::sim::World::timed_faults).
     EndFault(usize),
 }
@@ -166,21 +166,21 @@ impl From<Command> for RunAction {
     }
 }
 
-impl From<FaultCommand> for RunAction {
-    fn from(command: FaultCommand) -> RunAction {
+impl From<FaultChange> for RunAction {
+    fn from(command: FaultChange) -> RunAction {
         match command {
-            FaultCommand::Inject(fault) => RunAction::Inject(fault),
-            FaultCommand::EndFault(index) => RunAction::EndFault(index),
+            FaultChange::Inject(fault) => RunAction::Inject(fault),
+            FaultChange::EndFault(index) => RunAction::EndFault(index),
         }
     }
 }
 
 impl RunAction {
-    /// The command for [`AnyWorld::fault_command`](crate::compare::AnyWorld::fault_command), if it is one.
-    pub fn fault_command(&self) -> Option<FaultCommand> {
+    /// The command for [`AnyWorld::change_faults`](crate::compare::AnyWorld::change_faults), if it is one.
+    pub fn fault_change(&self) -> Option<FaultChange> {
         match self {
-            RunAction::Inject(fault) => Some(FaultCommand::Inject(fault.clone())),
-            RunAction::EndFault(index) => Some(FaultCommand::EndFault(*index)),
+            RunAction::Inject(fault) => Some(FaultChange::Inject(fault.clone())),
+            RunAction::EndFault(index) => Some(FaultChange::EndFault(*index)),
             _ => None,
         }
     }
@@ -198,7 +198,7 @@ impl fmt::Display for RunAction {
             RunAction::Events(count) => write!(f, "{count} events"),
             RunAction::Give(command) => command.fmt(f),
             RunAction::Inject(fault) => fault.fmt(f),
-            RunAction::EndFault(index) => FaultCommand::EndFault(*index).fmt(f),
+            RunAction::EndFault(index) => FaultChange::EndFault(*index).fmt(f),
         }
     }
 }

@@ -231,6 +231,7 @@ impl World {
                 (self.net.conns.get(&conn)?.ends[0], LOAD_EVENT.into(), true)
             }
             Due::Load => (self.first_place(), LOAD_EVENT.into(), true),
+            Due::Transfer { conn } => (self.net.snapshot_ends(conn)?[0], "more of a snapshot arrives".into(), true),
             Due::TimedFault { .. } => (self.first_place(), "a timed fault begins or ends".into(), false),
             Due::Arrive { conn, towards } => {
                 let c = self.net.conns.get(&conn)?;

@@ -88,11 +88,19 @@ impl World {
     pub(super) fn client_lost(&mut self, id: ClientId, conn: u64) {
         let Some(actor) = self.clients.get_mut(&id).filter(|a| a.conn == Some(conn)) else { return };
         actor.conn = None;
-        actor.home = server_after(&self.processes, self.clients_stay.then_some(&self.net), actor.home);
         let mut out = Vec::new();
         actor.client.on_disconnected(&mut out);
+        self.choose_next_server(id);
         self.client_outputs(id, out);
         self.redial_later(id);
+    }
+
+    fn choose_next_server(&mut self, id: ClientId) {
+        let shuffled = self.clients.get(&id).and_then(|actor| self.shuffled_server_after(id, actor.home));
+        if let Some(actor) = self.clients.get_mut(&id) {
+            let sides = self.clients_stay.then_some(&self.net);
+            actor.home = shuffled.unwrap_or_else(|| server_after(&self.processes, sides, actor.home));
+        }
     }
 
     /// Clients of the load wait for a random time of up to a second, like Apache's Java client.
@@ -156,9 +164,7 @@ impl World {
                 }
                 ClientOutput::Reconnect => {
                     self.leave_server(id);
-                    if let Some(actor) = self.clients.get_mut(&id) {
-                        actor.home = server_after(&self.processes, self.clients_stay.then_some(&self.net), actor.home);
-                    }
+                    self.choose_next_server(id);
                     self.redial_later(id);
                 }
                 ClientOutput::Event(event) => self.client_event(id, event),

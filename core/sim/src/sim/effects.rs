@@ -243,7 +243,9 @@ impl World {
                     self.checks.on_serving(index, serving, &self.processes);
                     self.record(|| TraceEvent::Serving { server, epoch: serving.map(|s| s.epoch) });
                     self.measure_leader(serving.is_some() && self.processes[index].server.as_ref().is_some_and(leads));
-                    if serving.is_none() {
+                    if serving.is_some() {
+                        self.measure_serving(server);
+                    } else {
                         for link in self.processes[index].client_conns.keys().copied().collect::<Vec<_>>() {
                             self.pass_to_client_conn(index, link, ToClient::Close(CloseReason::NotServing), inputs);
                         }

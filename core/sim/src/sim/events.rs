@@ -61,6 +61,7 @@ impl World {
             Due::InquiryEnds { server, conn, asked } => self.on_inquiry_ends(server, conn, asked),
             Due::CallEnds { server, peer, dialled } => self.on_call_ends(server, peer, dialled),
             Due::Load => self.on_load(),
+            Due::Transfer { conn } => self.on_transfer(conn),
             Due::Ready { server, run } => self.on_ready(server, run),
             Due::SendHistory { server, run, conn, request } => {
                 self.on_send_history((server, run), ConnId(conn), request)
@@ -83,6 +84,7 @@ impl World {
             Due::InquiryEnds { server, conn, asked } => self.processes.silent_peer(server, conn, asked).is_some(),
             Due::CallEnds { server, peer, dialled } => self.processes.awaits_call_back(server, peer, dialled),
             Due::Load => true,
+            Due::Transfer { conn } => self.net.snapshot_ends(conn).is_some(),
             Due::Dialled { conn } => self.net.conns.contains_key(&conn),
             Due::Break { conn, message } => {
                 self.net.find_message(message).is_some_and(|(position, _)| position.conn == conn)

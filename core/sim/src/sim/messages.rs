@@ -19,6 +19,7 @@ impl World {
         if self.spec.fidelity == Fidelity::Bytes {
             self.check_packet(conn, towards, &payload);
         }
+        self.begin_transfer(conn, towards, &payload);
         let sent = self.net.send(self.now, conn, towards, payload, &mut self.queue);
         if self.spec.trace && sent.is_some() && !self.is_load_conn(conn) {
             self.record_sent(conn, towards);

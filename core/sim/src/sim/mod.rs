@@ -49,6 +49,7 @@ mod sync_from_disk;
 pub mod timed_fault;
 mod topology;
 pub mod trace;
+mod transfer;
 pub mod view;
 mod workload;
 

@@ -44,6 +44,8 @@ pub(crate) enum Due {
     InquiryEnds { server: ServerId, conn: u64, asked: Instant },
     /// A server stops waiting for its peer to connect back.
     CallEnds { server: ServerId, peer: ServerId, dialled: Instant },
+    /// More of a snapshot has passed a connection.
+    Transfer { conn: u64 },
 }
 
 /// The queue.

@@ -15,7 +15,8 @@ impl World {
         };
         let serving = || self.processes.iter().filter(|process| process.serves());
 
-        serving().all(|process| process.id == leader || follows(process))
+        self.measurements().is_none_or(|measurements| measurements.catch_up().is_some())
+            && serving().all(|process| process.id == leader || follows(process))
             && self.clients.iter().all(|(id, actor)| {
                 actor.client.is_served()
                     && serving().any(|process| process.id == actor.home)

@@ -4,6 +4,7 @@
 use crate::sim::World;
 use crate::sim::disk::Disk;
 use crate::sim::net::Payload;
+use crate::sim::queue::Due;
 use crate::sim::running_snapshot::Destination;
 use crate::sim::view::Place;
 use alloc::vec::Vec;
@@ -40,7 +41,7 @@ impl World {
         if !self.net.conns.contains_key(&conn.0) {
             return None;
         }
-        match read(&self.processes[index].disk, request, state) {
+        match read(&self.processes[index].disk, request, state, self.data_size()) {
             Ok(piece) => {
                 if let Some(kind) = piece.kind {
                     self.drive(index, Input::HistoryBegun { conn, kind });
@@ -51,6 +52,11 @@ impl World {
                 if piece.upto < piece.goal {
                     let request = HistoryRequest::Continue { after: piece.upto, upto: piece.goal };
                     self.processes[index].plan_history(conn, request, self.now, self.spec.disk_sync, &mut self.queue);
+                } else if piece.kind == Some(SyncKind::Snap) && !self.transfer_time().is_zero() {
+                    // A real driver reports the end when it has written the last piece of the snapshot.
+                    let request = HistoryRequest::Continue { after: piece.upto, upto: piece.upto };
+                    let due = Due::SendHistory { server, run, conn: conn.0, request };
+                    self.queue.push(self.now + self.transfer_time(), due);
                 } else {
                     self.drive(index, Input::HistorySent { conn, upto: piece.upto });
                 }
@@ -72,23 +78,28 @@ fn around(disk: &Disk, zxid: Zxid) -> (Option<Zxid>, Option<Zxid>) {
     (before, log(disk).map(|(z, _)| *z).find(|z| *z > zxid))
 }
 
-fn read(disk: &Disk, request: HistoryRequest, state: Option<(Zxid, Bytes)>) -> Result<Piece, HistoryFault> {
+fn read(
+    disk: &Disk,
+    request: HistoryRequest,
+    state: Option<(Zxid, Bytes)>,
+    data_size: u64,
+) -> Result<Piece, HistoryFault> {
     match request {
         HistoryRequest::Begin { last, upto, .. } => {
-            Ok(begin(disk, last, state.ok_or(HistoryFault::Interrupted)?, upto))
+            Ok(begin(disk, last, state.ok_or(HistoryFault::Interrupted)?, upto, data_size))
         }
         HistoryRequest::Continue { after, upto } => go_on(disk, after, upto),
     }
 }
 
-fn begin(disk: &Disk, last: Option<Zxid>, (zxid, body): (Zxid, Bytes), upto: Zxid) -> Piece {
+fn begin(disk: &Disk, last: Option<Zxid>, (zxid, body): (Zxid, Bytes), upto: Zxid, data_size: u64) -> Piece {
     let joins = |last: &Zxid| {
         let (before, next) = around(disk, *last);
         next.is_some_and(|next| joins_log(*last, before, next))
     };
     if let Some(from) = last.filter(joins) {
         let missing: usize = log(disk).filter(|(z, _)| *z > from && *z <= upto).map(|(_, txn)| txn.len()).sum();
-        if missing <= body.len() {
+        if missing as u64 <= body.len() as u64 + data_size && (data_size == 0 || from > Zxid::ZERO) {
             let packets = Vec::from([PeerMsg::Diff { target: upto }]);
             return Piece { kind: Some(SyncKind::Diff), packets, upto: from, goal: upto };
         }
@@ -99,6 +110,9 @@ fn begin(disk: &Disk, last: Option<Zxid>, (zxid, body): (Zxid, Bytes), upto: Zxi
 }
 
 fn go_on(disk: &Disk, after: Zxid, upto: Zxid) -> Result<Piece, HistoryFault> {
+    if after == upto {
+        return Ok(Piece { kind: None, packets: Vec::new(), upto, goal: upto });
+    }
     let (before, next) = around(disk, after);
     let is_snapshot = disk.media.files().any(|(snapshot, _)| snapshot.unwrap_or_default() == after);
     let joins = next.is_some_and(|next| (is_snapshot && next.follows(after)) || joins_log(after, before, next));

@@ -23,6 +23,18 @@ pub struct Changes {
     /// How long each disk takes for a sync.
     #[arg(long, value_name = "TIME", value_parser = values::micros)]
     sync_time: Option<u32>,
+    /// The size of a snapshot, in megabytes.
+    #[arg(long, value_name = "MB")]
+    data_size: Option<u32>,
+    /// How fast a snapshot is sent, in megabits per second [default: 1000]
+    #[arg(long, value_name = "MBIT")]
+    bandwidth: Option<u32>,
+    /// Servers without a leader answer reads.
+    #[arg(long)]
+    read_only: bool,
+    /// Replaces initLimit.
+    #[arg(long, value_name = "TICKS")]
+    init_limit: Option<u32>,
     /// Replaces tickTime.
     #[arg(long, value_name = "TIME", value_parser = values::millis)]
     tick_time: Option<u32>,
@@ -61,8 +73,15 @@ impl Changes {
             deployment.servers.iter_mut().for_each(|server| server.sync_us = None);
         }
 
+        deployment.data_mb = self.data_size.unwrap_or(deployment.data_mb);
+        deployment.bandwidth_mbit = self.bandwidth.unwrap_or(deployment.bandwidth_mbit);
+        if self.read_only {
+            deployment.set_read_only(true);
+        }
+
         let Deployment { timeouts, load, leader, .. } = deployment;
         timeouts.tick_ms = self.tick_time.unwrap_or(timeouts.tick_ms);
+        timeouts.init_limit = self.init_limit.unwrap_or(timeouts.init_limit);
         timeouts.sync_limit = self.sync_limit.unwrap_or(timeouts.sync_limit);
         load.session_ms = self.session_timeout.unwrap_or(load.session_ms);
         load.writes_per_second = self.writes.unwrap_or(load.writes_per_second);

@@ -2,11 +2,13 @@
 
 use super::verdict::{Unmet, Verdict, link};
 use serde_json::{Value, json};
-use zebu_core::explore::{Experiment, Figure, NOT_MODELLED, Outcome, Report, Row, Stop};
+use zebu_core::explore::{Apache, ExperimentSpec, Figure, HOLDS_FOR, Line, Measure, NOT_MODELLED, Stop, TrialOutcome};
+use zebu_core::sim::deployment::Deployment;
 
 pub fn document(verdicts: &[Verdict], lab: &str) -> Value {
     json!({
         "passed": verdicts.iter().all(Verdict::has_passed),
+        "holds_for": HOLDS_FOR,
         "not_modelled": NOT_MODELLED,
         "reports": Value::from_iter(verdicts.iter().map(|verdict| of_verdict(verdict, lab))),
     })
@@ -15,37 +17,48 @@ pub fn document(verdicts: &[Verdict], lab: &str) -> Value {
 fn of_verdict(Verdict { report, remarks, unmet }: &Verdict, lab: &str) -> Value {
     let of_unmet =
         |Unmet { reason, run }: &Unmet| json!({ "reason": reason, "link": run.as_ref().map(|run| link(lab, run)) });
+    let of_lines = |lines: &[Line]| Value::from_iter(lines.iter().map(|line| of_line(&report.deployment, line, lab)));
     json!({
         "deployment": report.deployment,
         "remarks": Value::from_iter(remarks.iter().map(ToString::to_string)),
-        "conclusions": Value::from_iter(report.conclusions().iter().map(ToString::to_string)),
+        "conclusions": Value::from_iter(report.findings().iter().map(ToString::to_string)),
         "unmet": Value::from_iter(unmet.iter().map(of_unmet)),
-        "rows": Value::from_iter(report.rows.iter().map(|row| of_row(report, row, lab))),
+        "by_role": of_lines(report.lines_by_role()),
+        "rows": of_lines(report.lines()),
     })
 }
 
-fn of_row(report: &Report, row: &Row, lab: &str) -> Value {
-    let figure = |figure: Figure| json!({ "median": figure.median, "worst": figure.worst });
-    let runs =
-        row.outcomes.iter().enumerate().map(|(run, outcome)| of_run(&report.experiment(&row.case, run), outcome));
-    let worst = report.worst_experiment(row);
+fn of_line(deployment: &Deployment, line: &Line, lab: &str) -> Value {
+    let outcomes = line.outcomes();
+    let figure = |measure| {
+        let Figure { median, worst, .. } = outcomes.figure(measure);
+        (worst != Figure::ENDLESS).then(|| json!({ "median": median, "worst": worst }))
+    };
+    let runs = line.runs().iter().enumerate().map(|(run, outcome)| of_run(&line.experiment(deployment, run), outcome));
+    let (worst, apache) = (line.experiment(deployment, outcomes.worst_run()), line.apache(deployment));
+
     json!({
-        "failure": row.case.to_string(),
-        "scope": row.case.scope().name(),
-        "keeps_taking_writes": row.keeps_taking_writes(),
-        "stop": row.stop().map(Stop::name),
-        "violation": row.violation().map(|rule| rule.name()),
-        "outage_us": row.outage_us().map(figure),
-        "latency_us": row.latency_us().map(figure),
-        "sessions_lost": figure(row.sessions_lost()),
-        "elections": figure(row.elections()),
+        "failure": line.to_string(),
+        "scope": line.situation().scope().name(),
+        "keeps_taking_writes": outcomes.stop().is_none(),
+        "stop": outcomes.stop().map(Stop::name),
+        "violation": outcomes.violation().map(|rule| rule.name()),
+        "outage_us": figure(Measure::Outage),
+        "write_wait_us": figure(Measure::WriteWait),
+        "latency_us": figure(Measure::Latency),
+        "disconnected": figure(Measure::Disconnected),
+        "sessions_lost": figure(Measure::SessionsLost),
+        "locks_lost": figure(Measure::LocksLost),
+        "elections": figure(Measure::Elections),
+        "apache": apache.name(),
+        "apache_difference": if let Apache::Differs(how) = apache { Some(how.to_string()) } else { None },
         "faults": worst.faults,
         "link": link(lab, &worst),
         "runs": Value::from_iter(runs),
     })
 }
 
-fn of_run(experiment: &Experiment, outcome: &Outcome) -> Value {
+fn of_run(experiment: &ExperimentSpec, outcome: &TrialOutcome) -> Value {
     json!({
         "seed": experiment.seed,
         "leader": experiment.deployment.leader,
@@ -54,5 +67,7 @@ fn of_run(experiment: &Experiment, outcome: &Outcome) -> Value {
         "latency_us": outcome.latency_us,
         "sessions_lost": outcome.sessions_lost,
         "elections": outcome.elections,
+        "catch_up_us": outcome.catch_up_us,
+        "sites": outcome.sites(),
     })
 }

@@ -36,6 +36,7 @@ Exit code: 0 if all requirements are met, 1 if not, 2 if the input is wrong.
 
 Examples:
   zebu explore two-sites tie-breaker
+  zebu explore one-site tie-breaker --maintenance
   zebu explore zoo.cfg --site east=1,2 --site west=3,4 --site north=5 --round-trip 30ms
   zebu explore zoo.cfg --survive server,link --max-outage 20s";
 
@@ -51,8 +52,11 @@ pub struct Args {
     second: Option<PathBuf>,
     /// Try only this fault, such as '{"crash":{"server":1}}', or a list of faults in one run. Repeat it for more rows.
     #[arg(long = "fault", value_name = "JSON", value_parser = values::faults)]
-    #[arg(conflicts_with_all = ["pairs", "slow_disk", "slow_network"])]
+    #[arg(conflicts_with_all = ["pairs", "maintenance", "slow_disk", "slow_network", "pause", "packet_loss"])]
     faults: Vec<Faults>,
+    /// Also try each failure of a server while another one is in maintenance.
+    #[arg(long)]
+    maintenance: bool,
     /// Also try each pair of failures. This can take minutes.
     #[arg(long)]
     pairs: bool,
@@ -65,6 +69,12 @@ pub struct Args {
     /// How much longer a message takes on a slow link [default: 200ms]
     #[arg(long, value_name = "TIME", value_parser = values::millis)]
     slow_network: Option<u32>,
+    /// How long a server pauses [default: 8s]
+    #[arg(long, value_name = "TIME", value_parser = values::millis)]
+    pause: Option<u32>,
+    /// The share of packets that a lossy link loses.
+    #[arg(long, value_name = "PERCENT", default_value_t = Options::default().loss_percent)]
+    packet_loss: u32,
     /// Print the report as JSON.
     #[arg(long)]
     json: bool,
@@ -140,12 +150,15 @@ fn plan(path: &Path, args: &Args) -> Result<(Exploration, Vec<Remark>), Error> {
     let mut options = Options::default();
     options.seeds = args.seeds;
     options.pairs = args.pairs || args.requirements.need_pairs();
+    options.maintenance = args.maintenance || args.requirements.need_maintenance();
+    options.pause_ms = args.pause.unwrap_or(options.pause_ms);
+    options.loss_percent = args.packet_loss;
     options.slow_disk_ms = args.slow_disk.unwrap_or(options.slow_disk_ms);
     options.slow_network_ms = args.slow_network.unwrap_or(options.slow_network_ms);
 
     let exploration = match args.faults.as_slice() {
         [] => Exploration::new(&deployment, options)?,
-        rows => Exploration::of_faults(&deployment, options, rows.to_vec())?,
+        rows => Exploration::of_given(&deployment, options, rows.to_vec())?,
     };
     Ok((exploration, remarks))
 }

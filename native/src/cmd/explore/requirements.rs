@@ -3,9 +3,9 @@
 use super::error::Error;
 use super::values::{self, time};
 use super::verdict::Unmet;
-use zebu_core::explore::{Case, Conclusion, Report, Row, Scope};
+use zebu_core::explore::{Conclusion, Figure, Finding, Line, Measure, Report, Scope, Situation};
 use zebu_core::sim::deployment::Location;
-use zebu_core::sim::timed_fault::Failure;
+use zebu_core::sim::timed_fault::FaultSpec;
 
 #[derive(Debug, clap::Args)]
 pub struct Requirements {
@@ -26,23 +26,25 @@ enum Kind {
     Site,
     Link,
     Restart,
+    Maintenance,
     TwoServers,
     Pair,
     Given,
 }
 
 impl Kind {
-    fn includes(self, case: &Case) -> bool {
-        let is_of_server = |failure: &Failure| matches!(failure.locations(), [Location::Server(_)]);
-        let scope = case.scope();
+    fn includes(self, situation: &Situation) -> bool {
+        let is_of_server = |fault: &FaultSpec| matches!(fault.what.locations(), [Location::Server(_)]);
+        let scope = situation.scope();
         match self {
             Kind::Server => scope == Scope::Server,
             Kind::Site => scope == Scope::Site,
             Kind::Link => scope == Scope::Link,
             Kind::Restart => scope == Scope::Restart,
-            // With the single failures, since a single server has no pairs.
-            Kind::TwoServers => !case.failures().is_empty() && case.failures().iter().all(is_of_server),
-            Kind::Pair => !case.failures().is_empty(),
+            // These three include the single failures, since a single server has no pairs.
+            Kind::Maintenance => scope == Scope::Server || matches!(situation, Situation::Maintenance(_)),
+            Kind::TwoServers => !situation.faults().is_empty() && situation.faults().iter().all(is_of_server),
+            Kind::Pair => !situation.faults().is_empty(),
             Kind::Given => scope == Scope::Given,
         }
     }
@@ -57,6 +59,10 @@ impl Requirements {
         self.survive.iter().any(|kind| matches!(kind, Kind::TwoServers | Kind::Pair))
     }
 
+    pub fn need_maintenance(&self) -> bool {
+        self.survive.contains(&Kind::Maintenance)
+    }
+
     /// A requirement must not count as met because nothing was tried.
     pub fn check_are_tried(&self, has_given_faults: bool) -> Result<(), Error> {
         let are_tried = self.survive.iter().all(|kind| (*kind == Kind::Given) == has_given_faults);
@@ -65,48 +71,48 @@ impl Requirements {
 
     pub fn unmet(&self, report: &Report) -> Vec<Unmet> {
         let mut unmet = Vec::new();
-        if self.survive.contains(&Kind::Site) && report.conclusions().contains(&Conclusion::SingleSite) {
+        if self.survive.contains(&Kind::Site) && report.findings().contains(&Finding::Survival(Conclusion::SingleSite))
+        {
             unmet.push(Unmet {
                 reason: "the only site fails: writes stop; name the sites with --site".into(),
                 run: None,
             });
         }
 
-        for row in &report.rows {
-            let Some((why, run)) = self.objection(row) else { continue };
-            unmet.push(Unmet { reason: format!("{}: {why}", row.case), run: Some(report.experiment(&row.case, run)) });
+        for line in report.lines() {
+            let Some((why, run)) = self.objection(line) else { continue };
+            unmet.push(Unmet { reason: format!("{line}: {why}"), run: Some(line.experiment(&report.deployment, run)) });
         }
         unmet
     }
 
-    fn apply_to(&self, case: &Case) -> bool {
+    fn apply_to(&self, situation: &Situation) -> bool {
         match self.survive.as_slice() {
-            _ if *case == Case::Healthy => true,
+            _ if *situation == Situation::Healthy => true,
             [] => self.exist(),
-            kinds => kinds.iter().any(|kind| kind.includes(case)),
+            kinds => kinds.iter().any(|kind| kind.includes(situation)),
         }
     }
 
-    /// What is wrong with a row, and in which run.
-    fn objection(&self, row: &Row) -> Option<(String, usize)> {
-        if let Some(rule) = row.violation() {
-            return Some((format!("the invariant {} is violated", rule.name()), row.worst_run()));
+    /// What is wrong with a line, and in which run.
+    fn objection(&self, line: &Line) -> Option<(String, usize)> {
+        let outcomes = line.outcomes();
+        if let Some(rule) = outcomes.violation() {
+            return Some((format!("the invariant {} is violated", rule.name()), outcomes.worst_run()));
         }
-        if !self.apply_to(&row.case) {
+        if !self.apply_to(line.situation()) {
             return None;
         }
-        if let Some(stop) = row.stop() {
-            return Some((format!("writes stop ({stop})"), row.worst_run()));
+        if let Some(stop) = outcomes.stop() {
+            return Some((format!("writes stop ({stop})"), outcomes.worst_run()));
         }
 
-        if let Some((outage, limit)) = row.outage_us().zip(self.max_outage)
-            && outage.worst > u64::from(limit)
-        {
-            let why = format!("{} without writes; the limit is {}", time(outage.worst), time(limit));
-            return Some((why, outage.worst_run));
+        let Figure { worst, worst_run, .. } = outcomes.figure(Measure::Outage);
+        if let Some(limit) = self.max_outage.filter(|limit| worst > u64::from(*limit)) {
+            return Some((format!("{} without writes; the limit is {}", time(worst), time(limit)), worst_run));
         }
 
-        let lost = row.sessions_lost();
+        let lost = outcomes.figure(Measure::SessionsLost);
         let limit = self.max_sessions_lost.filter(|limit| lost.worst > *limit)?;
         Some((format!("sessions lost: {}; the limit is {limit}", lost.worst), lost.worst_run))
     }

@@ -2,14 +2,22 @@
 
 use super::values::time;
 use super::verdict::{Verdict, link};
-use std::collections::HashMap;
-use zebu_core::explore::{NOT_MODELLED, Report, Row, Scope};
+use std::collections::BTreeSet;
+use zebu_core::explore::{
+    Apache, Difference, Figure, HOLDS_FOR, Line, Measure, NOT_MODELLED, Report, SharedLine, side_by_side,
+};
 use zebu_core::sim::deployment::{DeployedServer, Deployment, RoundTrip};
 
-const COLUMNS: usize = 6;
+const COLUMNS: usize = 7;
 const HEADINGS: [[&str; COLUMNS]; 2] = [
-    ["Takes", "Outage", "Outage", "Sessions", "Elec-", "Write"],
-    ["writes", "median", "worst", "lost", "tions", "latency"],
+    ["Takes", "Without", "Longest", "Discon-", "Sessions", "Locks", "Write"],
+    ["writes", "writes", "wait", "nected", "expired", "lost", "latency"],
+];
+
+const LEGEND: [&str; 3] = [
+    "Each figure is the worst of all runs. The longest wait is that of one client for a write.",
+    "Locks lost: the clients that Curator would tell LOST. A LeaderLatch already steps down when it is disconnected.",
+    "Apache 3.8 and 3.9: the same was measured with this kind of failure, it differs, or it was not compared.",
 ];
 
 /// With pairs, there can be thousands of unmet requirements.
@@ -21,28 +29,18 @@ pub struct Style<'a> {
     pub has_requirements: bool,
 }
 
-/// A failure, with its row in each report that has one.
-struct Line<'a> {
-    scope: Scope,
-    failure: String,
-    rows: Vec<Option<&'a Row>>,
-}
-
 pub fn document(verdicts: &[Verdict], style: &Style<'_>) -> String {
     let mut paragraphs = Vec::new();
     for (index, Verdict { report, remarks, .. }) in verdicts.iter().enumerate() {
         let details = setup(report).into_iter().chain(remarks.iter().map(ToString::to_string));
         paragraphs.push([title(verdicts, index)].into_iter().chain(details.map(|line| format!("  {line}"))).collect());
-        paragraphs.push(report.conclusions().iter().map(ToString::to_string).collect());
+        paragraphs.push(report.findings().iter().map(ToString::to_string).chain([HOLDS_FOR.into()]).collect());
     }
     paragraphs.push(table(verdicts, style));
 
     let how = if style.links { "open its link" } else { "add --links" };
-    paragraphs.push(vec![
-        "An outage is the longest time without writes in a run. The last three columns show the worst run.".into(),
-        NOT_MODELLED.into(),
-        format!("To watch a row's run, start `zebu lab` and {how}."),
-    ]);
+    paragraphs.push(LEGEND.map(String::from).into());
+    paragraphs.push(vec![NOT_MODELLED.into(), format!("To watch a row's run, start `zebu lab` and {how}.")]);
 
     for (index, verdict) in verdicts.iter().enumerate() {
         if style.has_requirements || !verdict.has_passed() {
@@ -83,6 +81,10 @@ fn setup(report: &Report) -> Vec<String> {
         ),
         format!("Runs of each failure: {}; leader: {leader}", report.runs_per_row()),
     ]);
+    if deployment.data_mb > 0 {
+        lines.push(format!("Data: {} MB, sent at {} Mbit/s", deployment.data_mb, deployment.bandwidth_mbit));
+    }
+    lines.extend(deployment.read_only.then(|| "Read-only mode is on".into()));
     lines
 }
 
@@ -111,59 +113,93 @@ fn table(verdicts: &[Verdict], style: &Style<'_>) -> Vec<String> {
     let (count, width) = (verdicts.len(), upper.len());
     let titles = (0..count).map(|index| format!("{:width$}", title(verdicts, index)));
     let mut out = Vec::from_iter((count > 1).then(|| titles.collect::<String>().trim_end().to_string()));
-    out.extend([upper.repeat(count).trim_end().into(), format!("{}Failure", lower.repeat(count))]);
+    out.extend([upper.repeat(count).trim_end().into(), format!("{}{:13}Failure", lower.repeat(count), "Apache")]);
+    out.push(format!("{:->width$}", "+-").repeat(count));
 
-    for group in lines(verdicts).chunk_by(|a, b| a.scope == b.scope) {
-        out.push(format!("{:->width$}", "+-").repeat(count));
-        for Line { failure, rows, .. } in group {
-            let figures: String = rows.iter().map(|row| columns(row.map(cells).unwrap_or_default())).collect();
-            let mut stops = Vec::from_iter(rows.iter().flatten().filter_map(|row| Some(format!(" ({})", row.stop()?))));
-            stops.dedup();
-            out.push(format!("{figures}{failure}{}", stops.concat()));
+    let reports = Vec::from_iter(verdicts.iter().map(|verdict| &verdict.report));
+    let lines = side_by_side(&reports);
+    let differences = Vec::from_iter(BTreeSet::from_iter(lines.iter().filter_map(|line| match line.apache {
+        Apache::Differs(how) => Some(how),
+        _ => None,
+    })));
+    for line in &lines {
+        out.push(row(line, &differences));
+        out.extend(details(&reports, line, style));
+    }
 
-            if style.links {
-                let runs = verdicts.iter().zip(rows).filter_map(|(of, row)| Some(of.report.worst_experiment((*row)?)));
-                out.extend(runs.map(|run| format!("    {}", link(style.lab, &run))));
-            }
-        }
+    out.extend((!differences.is_empty()).then(|| "\nHow Apache differs:".to_string()));
+    out.extend((1..).zip(differences).map(|(number, how)| format!("  [{number}] {how}")));
+    out
+}
+
+fn row(SharedLine { first, sides, apache, .. }: &SharedLine<'_>, differences: &[Difference]) -> String {
+    let figures: String = sides.iter().map(|line| columns(line.map(cells).unwrap_or_default())).collect();
+    let mut stops =
+        Vec::from_iter(sides.iter().flatten().filter_map(|line| Some(format!(" ({})", line.outcomes().stop()?))));
+    stops.dedup();
+
+    let mark = match differences.iter().position(|how| *apache == Apache::Differs(*how)) {
+        Some(index) => format!("differs [{}]", index + 1),
+        None => apache.name().replace('-', " "),
+    };
+    format!("{figures}{mark:13}{first}{}", stops.concat())
+}
+
+/// What the clients of each site feel, and the links.
+fn details(reports: &[&Report], line: &SharedLine<'_>, style: &Style<'_>) -> Vec<String> {
+    let mut out = Vec::new();
+    for (side, (Report { deployment, .. }, line)) in reports.iter().zip(&line.sides).enumerate() {
+        let Some(line) = line else { continue };
+        let number = if reports.len() > 1 { format!("({}) ", side + 1) } else { String::new() };
+        let has_details = deployment.sites.len() > 1 || deployment.read_only;
+        let sites =
+            (0..deployment.sites.len()).filter(|_| has_details).filter_map(|site| of_site(deployment, line, site));
+        out.extend(sites.map(|text| format!("    {number}{text}")));
+
+        let run = style.links.then(|| line.experiment(deployment, line.outcomes().worst_run()));
+        out.extend(run.map(|run| format!("    {}", link(style.lab, &run))));
     }
     out
 }
 
-fn lines(verdicts: &[Verdict]) -> Vec<Line<'_>> {
-    let (mut lines, mut positions) = (Vec::new(), HashMap::new());
-    for (index, verdict) in verdicts.iter().enumerate() {
-        for row in &verdict.report.rows {
-            let failure = row.case.to_string();
-            let position = *positions.entry(failure.clone()).or_insert(lines.len());
-            if position == lines.len() {
-                lines.push(Line { scope: row.case.scope(), failure, rows: vec![None; verdicts.len()] });
-            }
-            lines[position].rows[index] = Some(row);
-        }
-    }
-    lines.sort_by_key(|line| line.scope);
-    lines
+/// `None` if its clients keep their connections.
+fn of_site(deployment: &Deployment, line: &Line, site: usize) -> Option<String> {
+    let worst = |measure| line.outcomes().figure_in(measure, site).worst;
+    let [writes, reads, disconnected, expired, locks] =
+        [Measure::WriteWait, Measure::ReadWait, Measure::Disconnected, Measure::SessionsLost, Measure::LocksLost]
+            .map(|measure| shown(measure, worst(measure)));
+    let reads = if deployment.load.reads_per_second > 0 { format!(", reads {reads}") } else { String::new() };
+
+    let name = &deployment.sites[site].name;
+    (worst(Measure::Disconnected) > 0).then(|| {
+        format!("site {name}: writes wait {writes}{reads}; {disconnected} disconnected, {expired} expired, {locks} lost locks")
+    })
 }
 
-fn cells(row: &Row) -> [String; COLUMNS] {
-    let shown = |us: Option<u64>| match us {
-        None => "-".into(),
-        Some(0) => "0".into(),
-        Some(us) => time(us),
-    };
+fn cells(line: &Line) -> [String; COLUMNS] {
+    let worst = |measure| shown(measure, line.outcomes().figure(measure).worst);
     [
-        if row.keeps_taking_writes() { "yes" } else { "NO" }.into(),
-        shown(row.outage_us().map(|outage| outage.median)),
-        shown(row.outage_us().map(|outage| outage.worst)),
-        row.sessions_lost().worst.to_string(),
-        row.elections().worst.to_string(),
-        shown(row.latency_us().map(|latency| latency.worst)),
+        if line.outcomes().stop().is_none() { "yes" } else { "NO" }.into(),
+        worst(Measure::Outage),
+        worst(Measure::WriteWait),
+        worst(Measure::Disconnected),
+        worst(Measure::SessionsLost),
+        worst(Measure::LocksLost),
+        worst(Measure::Latency),
     ]
 }
 
-fn columns([writes, median, worst, sessions, elections, latency]: [String; COLUMNS]) -> String {
-    format!("{writes:6} {median:>7} {worst:>7} {sessions:>9} {elections:>6} {latency:>8} | ")
+fn shown(measure: Measure, value: u64) -> String {
+    match value {
+        Figure::ENDLESS if measure == Measure::Latency => "-".into(),
+        Figure::ENDLESS => "no end".into(),
+        1.. if measure.is_time() => time(value),
+        _ => value.to_string(),
+    }
+}
+
+fn columns([writes, outage, wait, disconnected, sessions, locks, latency]: [String; COLUMNS]) -> String {
+    format!("{writes:6} {outage:>7} {wait:>7} {disconnected:>7} {sessions:>8} {locks:>5} {latency:>7} | ")
 }
 
 fn result(title: &str, verdict: &Verdict, lab: &str) -> Vec<String> {

@@ -3,12 +3,12 @@
 use serde_json::Value;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Location, Site};
-use zebu_core::sim::timed_fault::{Failure, TimedFault};
+use zebu_core::sim::timed_fault::{FailureSpec, FaultSpec};
 
 const HOUR_US: f64 = 3.6e9;
 
 /// The faults of one run.
-pub type Faults = Vec<TimedFault>;
+pub type Faults = Vec<FaultSpec>;
 
 /// The value of `--site`.
 #[derive(Clone, Debug)]
@@ -83,9 +83,9 @@ pub fn faults(text: &str) -> Result<Faults, ValueError> {
     }
 }
 
-fn fault(json: Value) -> Result<TimedFault, ValueError> {
+fn fault(json: Value) -> Result<FaultSpec, ValueError> {
     match json.get("what") {
         Some(_) => Ok(serde_json::from_value(json)?),
-        None => Ok(serde_json::from_value::<Failure>(json)?.into()),
+        None => Ok(serde_json::from_value::<FailureSpec>(json)?.into()),
     }
 }

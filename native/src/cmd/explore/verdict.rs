@@ -1,6 +1,6 @@
 //! All that is printed about one deployment.
 
-use zebu_core::explore::{Experiment, Report};
+use zebu_core::explore::{ExperimentSpec, Report};
 use zebu_scenario_file::import::Remark;
 
 pub struct Verdict {
@@ -13,7 +13,7 @@ pub struct Verdict {
 pub struct Unmet {
     pub reason: String,
     /// The run that shows it.
-    pub run: Option<Experiment>,
+    pub run: Option<ExperimentSpec>,
 }
 
 impl Verdict {
@@ -23,7 +23,7 @@ impl Verdict {
 }
 
 /// The address that opens a run in the lab at `lab`.
-pub fn link(lab: &str, run: &Experiment) -> String {
+pub fn link(lab: &str, run: &ExperimentSpec) -> String {
     let page = lab.split_once('#').map_or(lab, |(page, _)| page);
     format!("{page}{}", zebu_scenario_file::experiment::link(run))
 }

@@ -21,7 +21,7 @@ use zebu_core::id::ServerId;
 use zebu_core::sim::PublishedBug;
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::spec::Protocol;
-use zebu_core::sim::timed_fault::FaultCommand;
+use zebu_core::sim::timed_fault::FaultChange;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Dialog {
@@ -92,7 +92,7 @@ pub enum Action {
     Faster(i8),
     Command(Command),
     /// Schedule or end a timed fault.
-    Fault(FaultCommand),
+    Fault(FaultChange),
     /// Partition by groups as typed.
     Partition(String),
     /// An operation typed for a client, through a server or its own.

@@ -25,6 +25,9 @@ pub fn chart(t: &Texts, timeline: &Timeline) -> Option<Chart> {
     if deployment.load.reads_per_second > 0 {
         series.push(run.rate("reads", Tone::Good, |sample| sample.reads.into()));
     }
+    if highest(run.samples(), |sample| sample.lost_locks.into()) > 0 {
+        series.push(run.count("locks", Tone::Bad, |sample| sample.lost_locks.into()));
+    }
     if highest(run.samples(), |sample| sample.connects.into()) >= MANY_CONNECTS {
         series.push(run.count("connects", Tone::Neutral, |sample| sample.connects.into()));
     }

@@ -58,7 +58,7 @@ impl Recording {
         let kept = cutter.part_up_to(moment, true);
         let finished = cutter.player.position();
         let is_command = |action: &RunAction| {
-            matches!(action, RunAction::Press(_) | RunAction::Give(_)) || action.fault_command().is_some()
+            matches!(action, RunAction::Press(_) | RunAction::Give(_)) || action.fault_change().is_some()
         };
         let removes = self.actions.iter().skip(finished).any(is_command);
 

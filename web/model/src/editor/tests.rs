@@ -16,7 +16,7 @@ use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::spec::Protocol;
-use zebu_core::sim::timed_fault::FaultCommand;
+use zebu_core::sim::timed_fault::FaultChange;
 
 #[derive(Default)]
 struct Memory {
@@ -230,7 +230,7 @@ fn a_draft_keeps_its_deployment_and_timed_faults() {
     let mut tab = Tab::open(&memory);
     tab.edit(Edit::OpenFile(file.into()));
     tab.edit(Edit::Select(Some(0)));
-    tab.act(Action::Fault(FaultCommand::EndFault(0)));
+    tab.act(Action::Fault(FaultChange::EndFault(0)));
     tab.passage(30);
     assert_eq!(Tab::open(&memory).draft(), tab.draft());
 

@@ -7,7 +7,7 @@ use zebu_core::compare::AnyWorld;
 use zebu_core::scenario::RunAction;
 use zebu_core::scenario::{Moves, Player, Progress, Run, RunStep, Setup};
 use zebu_core::sim::command::Command;
-use zebu_core::sim::timed_fault::{FaultCommand, TimedFaultError};
+use zebu_core::sim::timed_fault::{FaultChange, TimedFaultError};
 use zebu_core::sim::trace::TraceRecord;
 use zebu_core::sim::{self, CommandError, WorldSpec};
 use zebu_core::stream::Mirror;
@@ -228,13 +228,13 @@ impl Driver {
     /// Schedules or ends a timed fault.
     ///
     /// # Errors
-    /// As [`AnyWorld::fault_command`]. Real servers and puzzles have no timed faults.
-    pub fn fault_command(&mut self, command: &FaultCommand) -> Result<(), TimedFaultError> {
+    /// As [`AnyWorld::change_faults`]. Real servers and puzzles have no timed faults.
+    pub fn fault_command(&mut self, command: &FaultChange) -> Result<(), TimedFaultError> {
         match &mut self.player {
-            Mover::Free(world) => world.fault_command(command),
-            Mover::Recording(player) => player.world_mut().fault_command(command),
+            Mover::Free(world) => world.change_faults(command),
+            Mover::Recording(player) => player.world_mut().change_faults(command),
             Mover::Scenario(player) if self.referee.is_none() => {
-                player.world_mut().fault_command(command)?;
+                player.world_mut().change_faults(command)?;
                 self.is_interrupted |= self.outcome.is_none();
                 Ok(())
             }
@@ -246,7 +246,7 @@ impl Driver {
     pub fn repeat(&mut self, action: &RunAction) -> bool {
         match action {
             RunAction::Give(command) => self.command(command).is_ok(),
-            other => other.fault_command().is_some_and(|command| self.fault_command(&command).is_ok()),
+            other => other.fault_change().is_some_and(|command| self.fault_command(&command).is_ok()),
         }
     }
 

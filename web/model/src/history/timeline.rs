@@ -17,7 +17,7 @@ use zebu_core::scenario::{Anchor, RunAction};
 use zebu_core::sim::CommandError;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::load::Measurements;
-use zebu_core::sim::timed_fault::{FaultCommand, TimedFaultError};
+use zebu_core::sim::timed_fault::{FaultChange, TimedFaultError};
 use zebu_core::sim::trace::TraceRecord;
 use zebu_core::time::Instant;
 use zebu_scenario_file::saved_run::BranchLog;
@@ -289,7 +289,7 @@ impl Timeline {
     ///
     /// # Errors
     /// As [`Driver::fault_command`]; then nothing has changed.
-    pub fn fault_command(&mut self, command: FaultCommand) -> Result<Vec<TraceRecord>, TimedFaultError> {
+    pub fn fault_command(&mut self, command: FaultChange) -> Result<Vec<TraceRecord>, TimedFaultError> {
         self.driver.fault_command(&command)?;
         Ok(self.keep(command.into()))
     }

@@ -14,7 +14,7 @@ use crate::course::page::Page;
 use crate::exam::form::Form;
 use deployments::LinkError;
 use std::fmt;
-use zebu_core::explore::Experiment;
+use zebu_core::explore::ExperimentSpec;
 use zebu_core::sim::deployment::Deployment;
 
 /// What an address asks for.
@@ -89,7 +89,7 @@ impl Route {
         RunAddress::new(Source::Saved { link, scenario: None }).into()
     }
 
-    pub fn experiment(experiment: Experiment) -> Route {
+    pub fn experiment(experiment: ExperimentSpec) -> Route {
         RunAddress::new(Source::Experiment(experiment, Default::default())).into()
     }
 

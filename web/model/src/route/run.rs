@@ -6,7 +6,7 @@ use crate::settings::{OBSERVERS, SERVERS};
 use crate::texts::protocols::{PROTOCOLS, protocol_key};
 use std::fmt;
 use zebu_core::edition::Edition;
-use zebu_core::explore::Experiment;
+use zebu_core::explore::ExperimentSpec;
 use zebu_core::id::ServerId;
 use zebu_core::sim::spec::{ElectionTimeout, Protocol};
 use zebu_scenario_file::experiment;
@@ -47,7 +47,7 @@ pub enum Source {
     /// `#/r/LINK`, with the lesson to show if the link is damaged.
     Saved { link: String, scenario: Option<String> },
     /// `#/run/two-sites?crash=site:A`
-    Experiment(Experiment, Edition),
+    Experiment(ExperimentSpec, Edition),
     /// `#/turn/one-write?seed=3`
     Exercise(Exercise),
 }

@@ -4,10 +4,10 @@ use crate::lessons::scenarios;
 use crate::route::{FURTHEST, Route, RunAddress, Settings, Source};
 use crate::settings::{free_world, lesson_world};
 use zebu_core::edition::Edition;
-use zebu_core::explore::Experiment;
+use zebu_core::explore::ExperimentSpec;
 use zebu_core::scenario::{RunAction, Setup};
 use zebu_core::sim::WorldSpec;
-use zebu_core::sim::timed_fault::TimedFault;
+use zebu_core::sim::timed_fault::FaultSpec;
 use zebu_scenario_file::saved_run::{Places, SavedRun, Script};
 
 /// The address that leads to the same moment as the run's link, if nobody has changed the run. It is short enough to be
@@ -34,7 +34,7 @@ pub fn short(run: &SavedRun) -> Option<RunAddress> {
 }
 
 /// The faults that are injected before the first event.
-pub fn planned_faults(commands: &[(u64, RunAction)]) -> Vec<TimedFault> {
+pub fn planned_faults(commands: &[(u64, RunAction)]) -> Vec<FaultSpec> {
     let planned = commands.iter().map_while(|command| match command {
         (0, RunAction::Inject(fault)) => Some(fault.clone()),
         _ => None,
@@ -43,10 +43,10 @@ pub fn planned_faults(commands: &[(u64, RunAction)]) -> Vec<TimedFault> {
 }
 
 /// The experiment that a run with these commands is, if it is nothing more.
-fn experiment(setup: &Setup, commands: &[(u64, RunAction)]) -> Option<Experiment> {
+fn experiment(setup: &Setup, commands: &[(u64, RunAction)]) -> Option<ExperimentSpec> {
     let (deployment, faults) = (setup.deployment()?.clone(), planned_faults(commands));
     let is_plain = setup.spec().broken.is_none() && setup.bug().is_none() && faults.len() == commands.len();
-    is_plain.then_some(Experiment { deployment, seed: setup.spec().seed, faults })
+    is_plain.then_some(ExperimentSpec::new(deployment, setup.spec().seed, faults))
 }
 
 /// The short address, if the run has the settings of this edition.

@@ -7,9 +7,9 @@ use crate::state::State;
 use crate::state::time_travel::{PendingRun, Return};
 use crate::texts::{Key, deployments};
 use zebu_core::edition::Edition;
-use zebu_core::explore::Experiment;
+use zebu_core::explore::ExperimentSpec;
 use zebu_core::sim::deployment::Deployment;
-use zebu_core::sim::timed_fault::{FaultCommand, TimedFault};
+use zebu_core::sim::timed_fault::{FaultChange, FaultSpec};
 use zebu_core::time::Instant;
 
 /// An experiment opens so long before its first fault.
@@ -31,7 +31,7 @@ impl State {
 
     pub(super) fn begin_experiment(
         &mut self,
-        experiment: Experiment,
+        experiment: ExperimentSpec,
         edition: Edition,
         step: Option<u64>,
         paused: bool,
@@ -53,7 +53,7 @@ impl State {
     }
 
     /// Plays the whole experiment, so that the charts show what lies ahead, and goes back to before its first fault.
-    fn compute_ahead(&mut self, experiment: &Experiment, step: Option<u64>) {
+    fn compute_ahead(&mut self, experiment: &ExperimentSpec, step: Option<u64>) {
         let faults = experiment.faults.clone();
         let opens_ms = faults.iter().map(|fault| fault.after_ms.saturating_sub(LEAD_MS)).min();
         if !self.plan(faults) {
@@ -71,8 +71,8 @@ impl State {
     }
 
     /// Injects faults up to the first that is refused. Returns whether all were accepted.
-    pub(super) fn plan(&mut self, faults: Vec<TimedFault>) -> bool {
-        faults.into_iter().all(|fault| self.fault_command(FaultCommand::Inject(fault)))
+    pub(super) fn plan(&mut self, faults: Vec<FaultSpec>) -> bool {
+        faults.into_iter().all(|fault| self.fault_command(FaultChange::Inject(fault)))
     }
 
     /// A deployment has run before, so its first election is of no interest.

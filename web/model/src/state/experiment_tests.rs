@@ -5,13 +5,13 @@ use crate::lessons::scenario_file;
 use crate::sharing::export;
 use crate::state::State;
 use crate::texts::{Lang, Texts, failures};
-use zebu_core::explore::Experiment;
+use zebu_core::explore::ExperimentSpec;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Location, Preset};
-use zebu_core::sim::timed_fault::{Failure, FaultCommand, TimedFault};
+use zebu_core::sim::timed_fault::{FailureSpec, FaultChange, FaultSpec};
 use zebu_scenario_file::experiment;
 
-const OUTAGE: &str = "#/run/two-sites?seed=1&cut-off=site:A,after:3000,for:30000&v=4";
+const OUTAGE: &str = "#/run/two-sites?seed=1&cut-off=site:A,after:3000,for:30000&v=5";
 const SITE: &str = "北京 & <b>";
 
 fn skip(state: &mut State, seconds: u32) {
@@ -19,18 +19,18 @@ fn skip(state: &mut State, seconds: u32) {
 }
 
 fn pause(server: i64, after_ms: u32, for_ms: u32) -> Action {
-    let what = Failure::Pause(Location::Server(ServerId(server)));
-    Action::Fault(FaultCommand::Inject(TimedFault { what, after_ms, for_ms: Some(for_ms) }))
+    let what = FailureSpec::Pause(Location::Server(ServerId(server)));
+    Action::Fault(FaultChange::Inject(FaultSpec::new(what, after_ms, Some(for_ms))))
 }
 
 /// No preset, ids that are no positions, and a setting beyond the limits of free mode.
-fn own_experiment() -> Experiment {
+fn own_experiment() -> ExperimentSpec {
     let mut deployment = Preset::OneSite.deployment();
     (deployment.sites[0].name, deployment.timeouts.init_limit) = (SITE.into(), 30_000);
     for (server, id) in deployment.servers.iter_mut().zip([0, 11, 22]) {
         (server.id, server.site) = (ServerId(id), SITE.into());
     }
-    Experiment { deployment, seed: 7, faults: Vec::new() }
+    ExperimentSpec::new(deployment, 7, Vec::new())
 }
 
 #[test]
@@ -74,7 +74,7 @@ fn links_saved_runs_and_recordings_keep_deployments_and_faults() {
         assert!(state.view.servers[1].paused);
 
         state.act(Action::StepBack);
-        state.act(Action::Fault(FaultCommand::EndFault(0)));
+        state.act(Action::Fault(FaultChange::EndFault(0)));
         skip(&mut state, 1);
         assert!(!state.view.servers[1].paused && state.timeline.branches().len() == 2);
 

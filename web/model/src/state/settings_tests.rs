@@ -24,7 +24,7 @@ fn is_like_a_real_server(world: &WorldSpec) -> bool {
 
 #[test]
 fn new_runs_have_the_settings_of_a_real_server() {
-    for address in ["", "#/?", "#/?servers=3", "#/?seed=7&step=9&v=4", "#/s/leader-crash"] {
+    for address in ["", "#/?", "#/?servers=3", "#/?seed=7&step=9&v=5", "#/s/leader-crash"] {
         assert!(is_like_a_real_server(State::at(address).spec()), "{address}");
     }
 

@@ -5,7 +5,7 @@ use crate::state::State;
 use crate::texts::{Caption, Key, failures};
 use std::time::Duration;
 use zebu_core::scenario::RunAction;
-use zebu_core::sim::timed_fault::{FaultCommand, ScheduledFault};
+use zebu_core::sim::timed_fault::{FaultChange, ScheduledFault};
 use zebu_core::sim::trace::TraceEvent;
 
 /// After this time, an event is of less interest than a fault that is still to come.
@@ -24,7 +24,7 @@ impl State {
     }
 
     /// Returns whether it was accepted.
-    pub(super) fn fault_command(&mut self, command: FaultCommand) -> bool {
+    pub(super) fn fault_command(&mut self, command: FaultChange) -> bool {
         let result = self.timeline.fault_command(command);
         match &result {
             Ok(records) => {
@@ -44,7 +44,8 @@ impl State {
             return None;
         }
 
-        let (time, what) = (self.texts.duration(first.begins.0 - now.0), failures::describe(&self.texts, &first.what));
+        let (time, what) =
+            (self.texts.duration(first.begins.0 - now.0), failures::describe(&self.texts, &first.failure));
         let text = self.texts.fill(Key::TimedComing, &[("time", &time), ("what", &what)]);
         Some(Caption { text, why: self.texts.t(Key::TimedComingWhy) })
     }
@@ -61,7 +62,7 @@ impl State {
             .is_some_and(|(_, last)| !matches!(last, RunAction::Inject(_)));
 
         let begun = self.timed_faults().iter().filter(|fault| is_fault && !is_by_hand && fault.begins == entry.at);
-        let names: Vec<String> = begun.map(|fault| failures::describe(&self.texts, &fault.what)).collect();
+        let names: Vec<String> = begun.map(|fault| failures::describe(&self.texts, &fault.failure)).collect();
         (!names.is_empty()).then(|| self.texts.fill(Key::TimedBegins, &[("what", &names.join(" · "))]))
     }
 }

@@ -3,13 +3,17 @@
 use crate::texts::{Key, Texts, capital};
 use zebu_core::sim::command::ClientId;
 use zebu_core::sim::deployment::Location;
-use zebu_core::sim::timed_fault::{Failure, FaultCommand, TimedFaultError};
+use zebu_core::sim::timed_fault::{FailureSpec, FaultChange, TimedFaultError};
 
 /// A failure as a sentence without a full stop: `Site A is cut off`.
-pub fn describe(texts: &Texts, failure: &Failure) -> String {
+pub fn describe(texts: &Texts, failure: &FailureSpec) -> String {
+    with_names(texts, failure, &Vec::from_iter(failure.locations().iter().map(|at| location(texts, at))))
+}
+
+/// The same with other names for its locations.
+pub fn with_names(texts: &Texts, failure: &FailureSpec, names: &[String]) -> String {
     let (name, numbers) = failure.name_and_numbers();
-    let [one, other] =
-        [0, 1].map(|index| failure.locations().get(index).map(|at| location(texts, at)).unwrap_or_default());
+    let [one, other] = [0, 1].map(|index| names.get(index).cloned().unwrap_or_default());
     let [first, second] = [0, 1].map(|index| numbers.get(index).copied().unwrap_or(0));
     let [time, second_time] = [first, second].map(|ms| texts.duration(u64::from(ms) * 1000));
 
@@ -35,10 +39,10 @@ pub fn location(texts: &Texts, location: &Location) -> String {
 }
 
 /// What a command does, as the name of a branch.
-pub fn command(texts: &Texts, command: &FaultCommand) -> String {
+pub fn command(texts: &Texts, command: &FaultChange) -> String {
     match command {
-        FaultCommand::Inject(fault) => describe(texts, &fault.what),
-        FaultCommand::EndFault(_) => texts.t(Key::TimedEnded),
+        FaultChange::Inject(fault) => describe(texts, &fault.what),
+        _ => texts.t(Key::TimedEnded),
     }
 }
 

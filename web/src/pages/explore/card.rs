@@ -10,7 +10,7 @@ use yew::prelude::*;
 use zebu_core::sim::deployment::{Deployment, Location, Preset};
 use zebu_lab_model::explore::designer::edit::Edit;
 use zebu_lab_model::explore::designer::field::{
-    Field, GROUPS_BY_SITE, NO_GROUPS, OBSERVER, OWN_GROUPS, ServerField, VOTER, grouping,
+    Field, GROUPS_BY_SITE, NO_GROUPS, OBSERVER, OFF, ON, OWN_GROUPS, ServerField, VOTER, grouping,
 };
 use zebu_lab_model::explore::designer::import;
 use zebu_lab_model::texts::{Key, Texts};
@@ -138,7 +138,12 @@ fn more_settings(controls: &Controls<'_>) -> Html {
         controls.setting("minSessionTimeout", Field::MinSession),
         controls.setting("maxSessionTimeout", Field::MaxSession),
     ];
-    block("design-settings", vec![block("design-fields", members), block("design-fields", times)])
+    let data = vec![
+        controls.setting("data_mb", Field::DataSize),
+        controls.setting("bandwidth_mbit", Field::Bandwidth),
+        controls.choice("read_only", Field::ReadOnly, choices(texts, &[OFF, ON])),
+    ];
+    block("design-settings", [members, times, data].map(|fields| block("design-fields", fields)).into())
 }
 
 /// Round trips between servers come from Live or a file. The picture has no line for them.

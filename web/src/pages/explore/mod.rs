@@ -7,6 +7,7 @@ pub mod message;
 pub mod report;
 pub mod sites;
 pub mod table;
+pub mod workers;
 
 use crate::browser::{self, appearance};
 use crate::pages::explore::card::{card, import_dialog};
@@ -23,7 +24,7 @@ use crate::widgets::question_list::question_list;
 use crate::widgets::{Button, icons};
 use std::rc::Rc;
 use yew::prelude::*;
-use zebu_core::explore::Experiment;
+use zebu_core::explore::ExperimentSpec;
 use zebu_core::sim::deployment::{Deployment, Preset};
 use zebu_lab_model::action::{Action, Dialog};
 use zebu_lab_model::explore::designer::edit::{Edit, Piece};
@@ -232,9 +233,7 @@ impl ExplorePage {
                 self.put(card, None);
             }
             ExploreMessage::Save => save(&deployment),
-            ExploreMessage::Run => {
-                browser::go(&Route::experiment(Experiment { deployment, seed: 1, faults: Vec::new() }))
-            }
+            ExploreMessage::Run => browser::go(&Route::experiment(ExperimentSpec::new(deployment, 1, Vec::new()))),
         }
         Ok(())
     }

@@ -1,14 +1,17 @@
-//! The button, its options and the progress. The simulation runs in short slices between frames.
+//! The button, its options and the progress. Workers simulate; without them, the page does it between frames.
 
 use super::table::Table;
+use super::workers::Workers;
 use crate::browser;
 use crate::widgets::context::use_lab;
+use crate::widgets::forms::value_at;
+use crate::widgets::options;
 use gloo_timers::callback::Timeout;
 use std::cell::RefCell;
 use std::rc::Rc;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
-use zebu_core::explore::{ExploreError, Options, Scope};
+use zebu_core::explore::{ExploreError, Options, TrialOutcome};
 use zebu_core::sim::deployment::Deployment;
 use zebu_lab_model::explore::report::jobs::{Jobs, Status};
 use zebu_lab_model::explore::report::wording;
@@ -31,7 +34,11 @@ thread_local! {
 struct Memory {
     jobs: Jobs,
     was_started: bool,
-    expanded: Vec<Scope>,
+    workers: Workers,
+    /// The page, while it is open.
+    view: Option<View>,
+    /// How often more lines were asked for.
+    expanded: usize,
     opened: String,
     /// What to scroll to after the next render.
     destination: Option<&'static str>,
@@ -49,11 +56,25 @@ pub fn Reports(props: &ReportsProps) -> Html {
     let html = MEMORY.with_borrow(|memory| view.page(memory));
     use_effect(move || {
         let next_slice = view.after_render();
-        move || drop(next_slice)
+        move || {
+            drop(next_slice);
+            MEMORY.with_borrow_mut(|memory| memory.view = None);
+        }
     });
     html
 }
 
+fn on_outcome(worker: usize, outcome: Option<TrialOutcome>) {
+    let view = MEMORY.with_borrow_mut(|memory| {
+        memory.workers.on_done(&mut memory.jobs, worker, outcome);
+        let deployments = memory.view.as_ref().map(|view| &view.deployments[..]).unwrap_or_default();
+        memory.workers.feed(&mut memory.jobs, deployments, on_outcome);
+        memory.view.clone()
+    });
+    view.inspect(|view| view.redraw.force_update());
+}
+
+#[derive(Clone)]
 struct View {
     texts: Rc<Texts>,
     deployments: Rc<Vec<Deployment>>,
@@ -65,9 +86,12 @@ impl View {
         if let Some(selector) = MEMORY.with_borrow_mut(|memory| memory.destination.take()) {
             browser::scroll_to(selector);
         }
-        let is_running =
-            MEMORY.with_borrow(|memory| matches!(memory.jobs.status(&self.deployments), Status::Running(_)));
-        is_running.then(|| Timeout::new(0, move || self.run_slice()))
+        let needs_slice = MEMORY.with_borrow_mut(|memory| {
+            memory.view = Some(self.clone());
+            memory.workers.feed(&mut memory.jobs, &self.deployments, on_outcome);
+            memory.workers.have_failed && matches!(memory.jobs.status(&self.deployments), Status::Running(_))
+        });
+        needs_slice.then(|| Timeout::new(0, move || self.run_slice()))
     }
 
     fn run_slice(&self) {
@@ -109,12 +133,13 @@ impl View {
             if !is_running {
                 memory.jobs.start(&deployments);
                 memory.was_started = true;
-                memory.expanded.clear();
+                memory.expanded = 0;
                 memory.opened.clear();
                 memory.destination = Some(".report");
             } else if event.detail() < 2 {
                 // The second half of a double click doesn't cancel.
                 memory.jobs.cancel();
+                memory.workers.stop();
             }
         });
         let (class, label) = if is_running { ("btn", Key::ReportCancel) } else { ("btn primary", Key::ReportStart) };
@@ -122,16 +147,29 @@ impl View {
         html! { <button type="button" {class} {disabled} {onclick}>{ self.texts.t(label) }</button> }
     }
 
-    fn options(&self, options: Options, is_running: bool) -> Html {
-        let onchange = self.on(|memory, _: Event| memory.jobs.options.pairs ^= true);
+    fn options(&self, chosen: Options, is_running: bool) -> Html {
+        let onchange = self.on(|memory, event: Event| {
+            let (choice, options) = (value_at(&event), &mut memory.jobs.options);
+            (options.maintenance, options.pairs) = (choice == "maintenance", choice == "pairs");
+        });
+        let choices = ["single", "maintenance", "pairs"]
+            .map(|name| (name.into(), self.texts.named(&format!("report.option.{name}"))));
+        let choice = if chosen.pairs {
+            "pairs"
+        } else if chosen.maintenance {
+            "maintenance"
+        } else {
+            "single"
+        };
+
         html! {
             <fieldset disabled={is_running}>
-                <label>
-                    <input type="checkbox" checked={options.pairs} {onchange}/>{ self.texts.t(Key::ReportOptionPairs) }
-                </label>
-                { self.number(Key::ReportOptionSlowDiskMs, options, |all| &mut all.slow_disk_ms) }
-                { self.number(Key::ReportOptionSlowNetworkMs, options, |all| &mut all.slow_network_ms) }
-                { self.number(Key::ReportOptionSeeds, options, |all| &mut all.seeds) }
+                <select aria-label={self.texts.t(Key::ReportOptionWhich)} {onchange}>{ options(choices.into(), choice) }</select>
+                { self.number(Key::ReportOptionPauseMs, chosen, |all| &mut all.pause_ms) }
+                { self.number(Key::ReportOptionSlowDiskMs, chosen, |all| &mut all.slow_disk_ms) }
+                { self.number(Key::ReportOptionSlowNetworkMs, chosen, |all| &mut all.slow_network_ms) }
+                { self.number(Key::ReportOptionLossPercent, chosen, |all| &mut all.loss_percent) }
+                { self.number(Key::ReportOptionSeeds, chosen, |all| &mut all.seeds) }
             </fieldset>
         }
     }
@@ -165,8 +203,8 @@ impl View {
                 html! { <p role="alert" data-tone="bad">{ why }</p> }
             }
             Status::Done(reports) => {
-                let expand = &|scope| self.on(move |memory, _| memory.expanded.push(scope));
-                let (expanded, opened) = (&memory.expanded, &memory.opened);
+                let expand = self.on(|memory, _| memory.expanded += 1);
+                let (expanded, opened) = (memory.expanded, &memory.opened);
                 Table { texts, reports, expanded, opened, expand, open: &remember_line }.view()
             }
         }

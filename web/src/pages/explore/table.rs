@@ -1,27 +1,27 @@
-//! The conclusions and the table of finished reports.
+//! The findings and the table of finished reports.
 
 use yew::prelude::*;
-use zebu_core::explore::{Conclusion, Figure, Report, Row, Scope};
-use zebu_lab_model::explore::report::lines::{self, Line};
+use zebu_core::explore::{Finding, Line, Report, SharedLine, side_by_side};
+use zebu_lab_model::explore::report::cells::{self, Cell, MEASURES};
 use zebu_lab_model::explore::report::wording;
 use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::{Key, Texts, deployments};
 
-const COLUMNS: [&str; 6] = ["writes", "median", "worst", "sessions", "latency", "elections"];
+const COLUMNS: usize = MEASURES.len() + 1;
 
-/// The lines that a group shows at first, and how many each click adds.
-const FIRST_LINES: usize = 6;
+/// The lines that are shown at first, and how many each click adds.
+const FIRST_LINES: usize = 40;
 const MORE_LINES: usize = 100;
 
 /// Reports side by side.
 pub struct Table<'a> {
     pub texts: &'a Texts,
     pub reports: &'a [&'a Report],
-    /// A group is listed once for each time that more of it was asked for.
-    pub expanded: &'a [Scope],
+    /// How often more lines were asked for.
+    pub expanded: usize,
     /// The name of the line whose run was opened last.
     pub opened: &'a str,
-    pub expand: &'a dyn Fn(Scope) -> Callback<MouseEvent>,
+    pub expand: Callback<MouseEvent>,
     pub open: &'a dyn Fn(String) -> Callback<MouseEvent>,
 }
 
@@ -29,12 +29,10 @@ impl Table<'_> {
     pub fn view(&self) -> Html {
         html! {
             <>
-                <div class="report-conclusions">{ self.each_side(&|_, report| self.conclusions(report)) }</div>
+                <div class="report-conclusions">{ self.each_side(&|_, report| self.findings(report)) }</div>
+                <p class="report-holds-for">{ self.texts.t(Key::ReportHoldsFor) }</p>
+                <table class="report-table" data-sides={self.reports.len().to_string()}>{ self.head() }{ self.body() }</table>
                 <p class="quiet">{ self.texts.t(Key::ReportHowToRead) }</p>
-                <table class="report-table" data-sides={self.reports.len().to_string()}>
-                    { self.head() }
-                    { for Scope::ALL.iter().map(|scope| self.group(*scope)) }
-                </table>
             </>
         }
     }
@@ -43,14 +41,14 @@ impl Table<'_> {
         self.reports.iter().enumerate().map(|(side, report)| view(side, report)).collect()
     }
 
-    fn conclusions(&self, report: &Report) -> Html {
-        let sentence = |conclusion: &Conclusion| {
-            let tone = match conclusion {
-                Conclusion::Survives(_) | Conclusion::SurvivesTwoServers => "good",
-                _ if conclusion.is_bad() => "bad",
+    fn findings(&self, report: &Report) -> Html {
+        let sentence = |finding: &Finding<'_>| {
+            let tone = match finding {
+                _ if finding.is_good() => "good",
+                _ if finding.is_bad() => "bad",
                 _ => "plain",
             };
-            html! { <li data-tone={tone}>{ wording::conclusion(self.texts, conclusion) }</li> }
+            html! { <li data-tone={tone}>{ wording::finding(self.texts, finding) }</li> }
         };
         let runs = report.runs_per_row();
         let method = match report.deployment.leader {
@@ -61,7 +59,7 @@ impl Table<'_> {
         html! {
             <div>
                 <h3>{ deployments::name(self.texts, &report.deployment) }</h3>
-                <ul>{ for report.conclusions().iter().map(sentence) }</ul>
+                <ul>{ for report.findings().iter().map(sentence) }</ul>
                 <p class="quiet small">{ method }</p>
             </div>
         }
@@ -70,38 +68,27 @@ impl Table<'_> {
     fn head(&self) -> Html {
         let names = self.each_side(&|side, report| {
             let name = deployments::name(self.texts, &report.deployment);
-            html! { <th colspan={COLUMNS.len().to_string()} data-side={side.to_string()}>{ name }</th> }
+            html! { <th colspan={COLUMNS.to_string()} data-side={side.to_string()}>{ name }</th> }
         });
         let columns = self.each_side(&|side, _| {
-            let heading = |column: &&'static str| {
+            let heading = |column: &'static str| {
                 let text = self.texts.named(&format!("report.column.{column}"));
-                html! { <th scope="col" data-side={side.to_string()} data-column={*column}>{ text }</th> }
+                html! { <th scope="col" data-side={side.to_string()} data-column={column}>{ text }</th> }
             };
-            COLUMNS.iter().map(heading).collect()
+            ["writes"].into_iter().chain(MEASURES.map(|measure| measure.name())).map(heading).collect()
         });
         html! { <thead><tr class="report-names"><td/>{ names }</tr><tr><td/>{ columns }</tr></thead> }
     }
 
-    fn group(&self, scope: Scope) -> Html {
-        let lines = lines::of(self.texts, self.reports, scope);
-        if lines.is_empty() {
-            return Html::default();
-        }
-
-        let shown = FIRST_LINES + MORE_LINES * self.expanded.iter().filter(|one| **one == scope).count();
+    fn body(&self) -> Html {
+        let (lines, shown) = (side_by_side(self.reports), FIRST_LINES + MORE_LINES * self.expanded);
         let more = lines.len().saturating_sub(shown).min(MORE_LINES);
-        let width = (1 + COLUMNS.len() * self.reports.len()).to_string();
         html! {
             <tbody>
-                if scope != Scope::Healthy {
-                    <tr><th scope="rowgroup" colspan={width.clone()}>
-                        { self.texts.named(&format!("report.group.{}", scope.name())) }
-                    </th></tr>
-                }
                 { for lines.iter().take(shown).map(|line| self.line(line)) }
                 if more > 0 {
-                    <tr><td class="report-more" colspan={width}>
-                        <button type="button" class="btn ghost" onclick={(self.expand)(scope)}>
+                    <tr><td class="report-more" colspan={(1 + COLUMNS * self.reports.len()).to_string()}>
+                        <button type="button" class="btn ghost" onclick={self.expand.clone()}>
                             { self.texts.fill(Key::ReportMore, &[("n", &more)]) }
                         </button>
                     </td></tr>
@@ -110,85 +97,48 @@ impl Table<'_> {
         }
     }
 
-    fn line(&self, line: &Line<'_>) -> Html {
-        let first = self.reports.iter().zip(&line.rows).find_map(|(report, row)| Some((report, (*row)?)));
-        let link = first.map(|(report, row)| Route::experiment(report.worst_experiment(row)).to_string());
-        let cells = self.each_side(&|side, report| match line.rows[side] {
-            Some(row) => self.cells(side, report, row),
-            None => {
-                let text = self.texts.t(Key::ReportNotTried);
-                Cell { column: "writes", width: COLUMNS.len(), tone: "none", text, run: None }.view(side, None, false)
-            }
+    fn line(&self, shared: &SharedLine<'_>) -> Html {
+        let first = self.reports.iter().zip(&shared.sides).find_map(|(report, line)| Some((report, (*line)?)));
+        let link = first.map(|(report, line)| address(report, line, line.outcomes().worst_run()));
+        let cells = self.each_side(&|side, report| match shared.sides[side] {
+            Some(line) => self.cells(side, report, line),
+            None => cell(&cells::not_tried(self.texts), side, None, false),
         });
 
-        let current = (line.name == self.opened).then_some("true");
+        let name = wording::line(self.texts, shared.first);
+        let current = (name == self.opened).then_some("true");
         html! {
-            <tr class="report-line" aria-current={current} onclick={(self.open)(line.name.clone())}>
-                <th scope="row"><a href={link} tabindex="-1">{ line.name.clone() }</a></th>
+            <tr class="report-line" aria-current={current} onclick={(self.open)(name.clone())}>
+                <th scope="row">
+                    <a href={link} tabindex="-1">{ name }</a>
+                    <small data-apache={shared.apache.name()}>{ wording::apache(self.texts, shared.apache) }</small>
+                </th>
                 { cells }
             </tr>
         }
     }
 
     /// Each figure leads to the run that it is from. The keyboard stops once for each run.
-    fn cells(&self, side: usize, report: &Report, row: &Row) -> Html {
-        let cells = Cell::all(self.texts, row);
-        let view = |(index, cell): (usize, &Cell)| {
-            let link = cell.run.map(|run| Route::experiment(report.experiment(&row.case, run)).to_string());
-            cell.view(side, link, cells[..index].iter().all(|earlier| earlier.run != cell.run))
+    fn cells(&self, side: usize, report: &Report, line: &Line) -> Html {
+        let cells = cells::of(self.texts, &report.deployment, line);
+        let view = |(index, own): (usize, &Cell)| {
+            let link = own.run.map(|run| address(report, line, run));
+            cell(own, side, link, cells[..index].iter().all(|earlier| earlier.run != own.run))
         };
         cells.iter().enumerate().map(view).collect()
     }
 }
 
-struct Cell {
-    column: &'static str,
-    width: usize,
-    tone: &'static str,
-    text: String,
-    run: Option<usize>,
+fn address(report: &Report, line: &Line, run: usize) -> String {
+    Route::experiment(line.experiment(&report.deployment, run)).to_string()
 }
 
-impl Cell {
-    fn all(texts: &Texts, row: &Row) -> Vec<Cell> {
-        let time = |us| if us == 0 { "0".to_string() } else { texts.duration(us) };
-        let count = |column, figure: Figure| Cell::figure(column, figure.worst.to_string(), Some(figure.worst_run));
-
-        let mut cells = vec![Cell::verdict(texts, row)];
-        if let Some(outage) = row.outage_us() {
-            cells.push(Cell::figure("median", time(outage.median), Some(outage.median_run)));
-            cells.push(Cell::figure("worst", time(outage.worst), Some(outage.worst_run)));
-        }
-        cells.push(count("sessions", row.sessions_lost()));
-        cells.push(match row.latency_us() {
-            Some(latency) => Cell::figure("latency", time(latency.worst), Some(latency.worst_run)),
-            None => Cell::figure("latency", "–".into(), None),
-        });
-        cells.push(count("elections", row.elections()));
-        cells
-    }
-
-    /// If writes stop, the reason takes the place of the two times.
-    fn verdict(texts: &Texts, row: &Row) -> Cell {
-        let (tone, text) = match (row.violation(), row.stop()) {
-            (Some(rule), _) => ("bad", texts.fill(Key::BarViolated, &[("rule", &wording::rule(texts, rule))])),
-            (None, Some(stop)) => ("bad", texts.fill(Key::ReportNo, &[("why", &wording::stop(texts, stop))])),
-            (None, None) => ("good", texts.t(Key::ReportYes)),
-        };
-        let width = if row.keeps_taking_writes() { 1 } else { 3 };
-        Cell { column: "writes", width, tone, text, run: Some(row.worst_run()) }
-    }
-
-    fn figure(column: &'static str, text: String, run: Option<usize>) -> Cell {
-        Cell { column, width: 1, tone: if text == "0" || run.is_none() { "none" } else { "plain" }, text, run }
-    }
-
-    fn view(&self, side: usize, link: Option<String>, is_tab_stop: bool) -> Html {
-        let (side, width) = (side.to_string(), self.width.to_string());
-        html! {
-            <td data-side={side} data-column={self.column} data-tone={self.tone} colspan={width}>
-                <a href={link} tabindex={(!is_tab_stop).then_some("-1")}>{ self.text.clone() }</a>
-            </td>
-        }
+fn cell(cell: &Cell, side: usize, link: Option<String>, is_tab_stop: bool) -> Html {
+    let (side, width) = (side.to_string(), cell.width.to_string());
+    html! {
+        <td data-side={side} data-column={cell.column} data-tone={cell.tone} colspan={width}>
+            <a href={link} tabindex={(!is_tab_stop).then_some("-1")}>{ cell.text.clone() }</a>
+            { for cell.details.iter().map(|detail| html! { <small>{ detail }</small> }) }
+        </td>
     }
 }

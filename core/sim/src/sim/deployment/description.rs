@@ -3,10 +3,13 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
+use core::time::Duration;
 use serde::{Deserialize, Serialize};
 use zebu_protocol::config::{Ensemble, Member};
 use zebu_protocol::id::ServerId;
 use zebu_stream::Timeouts;
+
+const USUAL_BANDWIDTH_MBIT: u32 = 1000;
 
 /// An ensemble with its sites, timeouts and load.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,6 +31,15 @@ pub struct Deployment {
     pub round_trips: Vec<RoundTrip>,
     /// How long a disk takes for a sync, microseconds.
     pub sync_us: u32,
+    /// The size of a snapshot, megabytes.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub data_mb: u32,
+    /// How fast a snapshot is sent to another server, megabits per second.
+    #[serde(skip_serializing_if = "is_usual_bandwidth")]
+    pub bandwidth_mbit: u32,
+    /// Whether servers without a leader answer reads, and clients accept that. It comes with local sessions.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub read_only: bool,
     /// The servers' timeouts.
     pub timeouts: Timeouts,
     /// What the clients do.
@@ -140,6 +152,19 @@ impl Deployment {
         }
     }
 
+    /// How long a snapshot takes on a link.
+    pub fn transfer_time(&self) -> Duration {
+        Duration::from_millis(u64::from(self.data_mb) * 8000 / u64::from(self.bandwidth_mbit.max(1)))
+    }
+
+    /// Switches read-only mode. It only shows in reads, so a load without any gets some.
+    pub fn set_read_only(&mut self, read_only: bool) {
+        self.read_only = read_only;
+        if read_only && self.load.reads_per_second == 0 {
+            self.load.reads_per_second = self.load.writes_per_second;
+        }
+    }
+
     /// The session timeout that the clients get, milliseconds.
     pub fn granted_session_ms(&self) -> u32 {
         let (min, max) = self.timeouts.session_limits_ms();
@@ -177,6 +202,9 @@ impl Default for Deployment {
             remote_round_trip_us: 10_000,
             round_trips: Vec::new(),
             sync_us: 2000,
+            data_mb: 0,
+            bandwidth_mbit: USUAL_BANDWIDTH_MBIT,
+            read_only: false,
             timeouts: Timeouts::default(),
             load: Load::default(),
             leader: None,
@@ -197,4 +225,12 @@ impl fmt::Display for Location {
             Location::Site(name) => write!(f, "site {name}"),
         }
     }
+}
+
+fn is_zero(number: &u32) -> bool {
+    *number == 0
+}
+
+fn is_usual_bandwidth(mbit: &u32) -> bool {
+    *mbit == USUAL_BANDWIDTH_MBIT
 }

@@ -92,8 +92,11 @@ fn a_crash_is_noticed_at_once_and_silence_after_the_sync_limit() {
         (Failure::Pause(server(3)), 9000..12_000),
         (Failure::PowerOff(server(1)), 0..1),
     ];
+    // A few clients may all try the silent server next, which would add their connection timeout.
+    let mut deployment = Preset::OneSite.deployment();
+    deployment.sites[0].clients = 30;
     for (failure, expected) in cases {
-        let mut world = started(&Preset::OneSite.deployment(), 1);
+        let mut world = started(&deployment, 1);
         inject(&mut world, failure.clone(), 20);
         run(&mut world, 30);
         assert!(expected.contains(&outage_ms(&world)), "{failure}: {}", outage_ms(&world));

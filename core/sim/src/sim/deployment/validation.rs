@@ -81,6 +81,8 @@ impl Deployment {
             ("local_round_trip_us", self.local_round_trip_us, DELAYS_US),
             ("remote_round_trip_us", self.remote_round_trip_us, DELAYS_US),
             ("sync_us", self.sync_us, DELAYS_US),
+            ("data_mb", self.data_mb, 0..=100_000),
+            ("bandwidth_mbit", self.bandwidth_mbit, 1..=400_000),
             ("tickTime", timeouts.tick_ms, 10..=60_000),
             ("initLimit", timeouts.init_limit, 1..=100_000),
             ("syncLimit", timeouts.sync_limit, 1..=10_000),

@@ -8,7 +8,7 @@ use crate::sim::topology::{Distances, Node};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::time::Duration;
-use zebu_protocol::config::{Config, Ensemble};
+use zebu_protocol::config::{Config, Ensemble, LocalSessions};
 use zebu_protocol::edition::Edition;
 use zebu_protocol::id::{Epoch, ServerId};
 
@@ -74,6 +74,9 @@ impl Deployed {
         (config.min_session_ms, config.max_session_ms) = (min.cast_signed(), max.cast_signed());
         config.min_notification = millis(timeouts.min_notification_ms);
         config.observer_wait = millis(timeouts.observer_wait_ms);
+        if self.description.read_only {
+            (config.service.read_only, config.service.local_sessions) = (true, LocalSessions::Upgrading);
+        }
     }
 }
 

@@ -1,12 +1,14 @@
 //! The clients that make the load. They are real client sessions, but views and traces leave them out.
 //!
-//! They share the work like the instances of one application: a request goes to the next connected client that has the
-//! fewest pending ones.
+//! They take turns, connected or not, and repeat an unanswered request on their next connection. In earlier editions, a
+//! request went to the next connected client that had the fewest pending ones.
 
-use super::measurements::Measurements;
+use super::experience::{Experience, SiteOutcome};
+use super::measurements::{Measurements, Sample};
 use crate::sim::World;
 use crate::sim::actor::Actor;
 use crate::sim::deployment::{Deployment, Load};
+use crate::sim::process::Process;
 use crate::sim::queue::Due;
 use crate::sim::view::Place;
 use alloc::boxed::Box;
@@ -15,7 +17,8 @@ use core::time::Duration;
 use zebu_client::client::{Client, ClientEvent, command_line};
 use zebu_protocol::collections::{BTreeMap, order};
 use zebu_protocol::error::ZkError;
-use zebu_protocol::id::ServerId;
+use zebu_protocol::id::{ServerId, SessionId};
+use zebu_protocol::rng::Rng;
 use zebu_protocol::time::Instant;
 use zebu_protocol::wire::client::Request;
 use zebu_protocol::wire::op::OpCode;
@@ -38,7 +41,12 @@ const LATEST_START: Instant = Instant(3_000_000);
 #[derive(Clone, Debug)]
 pub(in crate::sim) struct LoadClients {
     rates: Load,
-    count: u32,
+    /// One for each client.
+    experiences: Vec<Experience>,
+    /// The client of each session.
+    sessions: BTreeMap<SessionId, ClientId>,
+    /// When it is next checked who has been without a connection for too long.
+    locks_due: Instant,
     /// The clients whose turn it is to write and to read.
     turns: [u32; 2],
     /// Reads that are due, times the writes per second.
@@ -61,6 +69,14 @@ pub struct SiteClients {
 }
 
 impl LoadClients {
+    fn count(&self) -> u32 {
+        self.experiences.len() as u32
+    }
+
+    fn experience(&mut self, id: ClientId) -> Option<&mut Experience> {
+        self.experiences.get_mut(id.0.checked_sub(FIRST_CLIENT)? as usize)
+    }
+
     fn interval(&self) -> Duration {
         Duration::from_secs(1) / self.rates.writes_per_second
     }
@@ -86,10 +102,21 @@ impl World {
         sites
     }
 
+    /// What the clients of each site have experienced. A wait that began before `hopeless_before` counts as endless.
+    pub(crate) fn site_outcomes(&self, hopeless_before: Instant) -> Vec<SiteOutcome> {
+        let mut sites = alloc::vec![SiteOutcome::UNHARMED; self.deployment().map_or(0, |all| all.sites.len())];
+        for client in self.load.iter().flat_map(|load| &load.experiences) {
+            sites[client.site].add(client, hopeless_before);
+        }
+        sites
+    }
+
     pub(in crate::sim) fn plan_load(&mut self, rates: Load) {
         let load = LoadClients {
             rates,
-            count: 0,
+            experiences: Vec::new(),
+            sessions: BTreeMap::new(),
+            locks_due: Instant::ZERO,
             turns: [0; 2],
             read_credit: 0,
             has_znode: false,
@@ -123,6 +150,14 @@ impl World {
         }
     }
 
+    pub(in crate::sim) fn measure_empty_start(&mut self, server: ServerId) {
+        self.measure(|measurements, now| measurements.on_empty_start(now, server));
+    }
+
+    pub(in crate::sim) fn measure_serving(&mut self, server: ServerId) {
+        self.measure(|measurements, now| measurements.on_serving(now, server));
+    }
+
     /// The next write is due, with its share of the reads.
     pub(in crate::sim) fn on_load(&mut self) -> Option<(Place, bool)> {
         let load = self.load.as_mut()?;
@@ -136,16 +171,16 @@ impl World {
         let reads = load.read_credit / load.rates.writes_per_second;
         load.read_credit %= load.rates.writes_per_second;
 
-        let verb = if load.has_znode { "set " } else { "create " };
-        match self.send_load(&[verb, LOAD_ZNODE, " 1"].concat()) {
-            Some(request) => self.load.as_mut()?.sent.extend([(request, self.now)]),
-            None => self.measure(|measurements, now| measurements.at(now).failed_writes += 1),
+        let writer = self.next_load_client(false);
+        if writer.and_then(|id| self.write_load(id)).is_none() {
+            self.measure(|measurements, now| measurements.at(now).failed_writes += 1);
         }
         for _ in 0..reads {
-            self.send_load(&["get ", LOAD_ZNODE].concat());
+            self.next_load_client(true).and_then(|id| self.read_load(id));
         }
 
         self.count_expired_sessions();
+        self.count_lost_locks();
         Some((self.first_place(), true))
     }
 
@@ -158,7 +193,7 @@ impl World {
 
         let are_connected = self.site_clients().iter().all(|site| site.disconnected == 0);
         let has_leader = self.working_leader().is_some();
-        if let Some(load) = self.load.as_mut().filter(|load| load.count > 0 && (are_connected || is_late)) {
+        if let Some(load) = self.load.as_mut().filter(|load| load.count() > 0 && (are_connected || is_late)) {
             load.searched = self.checks.committed();
             load.measurements = Some(Measurements::new(self.now, load.interval(), has_leader));
         }
@@ -168,13 +203,16 @@ impl World {
     fn add_load_clients(&mut self, total: u32) {
         let (Some(deployed), Some(load)) = (&self.deployed, &mut self.load) else { return };
         let homes = first_homes(&deployed.description);
-        let added = load.count..total;
-        load.count = load.count.max(total);
+        let added = load.count()..total;
+        load.experiences
+            .extend(added.clone().map(|number| Experience::in_site(homes[number as usize % homes.len()].0)));
 
         for number in added {
             let (id, (site, server)) = (ClientId(FIRST_CLIENT + number), homes[number as usize % homes.len()]);
             self.net.topology.client_sites.insert(id, site);
-            self.clients.insert(id, Actor::new(id, server, self.spec.session_ms));
+            let mut actor = Actor::new(id, server, self.spec.session_ms);
+            actor.client = self.load_session();
+            self.clients.insert(id, actor);
             self.redial(id, Duration::ZERO);
         }
     }
@@ -188,23 +226,62 @@ impl World {
         self.add_load_clients(count);
     }
 
-    /// Returns the client and the xid, or `None` if no client can send it.
-    fn send_load(&mut self, line: &str) -> Option<(ClientId, i32)> {
+    /// The server that a client of the load tries after this one. Each client has its own random order.
+    pub(in crate::sim) fn shuffled_server_after(&self, id: ClientId, server: ServerId) -> Option<ServerId> {
+        if !self.edition.pins_load() || !self.is_load(Place::Client(id)) {
+            return None;
+        }
+        let order = Rng::new(self.spec.seed).fork(id.0.into());
+        let rank = |server: ServerId| order.fork(server.0.cast_unsigned()).next_u64();
+        self.server_ids().min_by_key(|other| rank(*other).wrapping_sub(rank(server)).wrapping_sub(1))
+    }
+
+    fn load_session(&self) -> Client {
+        let client = Client::new(self.spec.session_ms);
+        if self.deployment().is_some_and(|deployment| deployment.read_only) { client.with_read_only() } else { client }
+    }
+
+    fn write_load(&mut self, id: ClientId) -> Option<()> {
+        let load = self.load.as_mut()?;
+        load.experience(id)?.writes.begin(self.now);
+
+        let verb = if load.has_znode { "set " } else { "create " };
+        let xid = self.send_load(id, &[verb, LOAD_ZNODE, " 1"].concat())?;
+        self.load.as_mut()?.sent.insert((id, xid), self.now);
+        Some(())
+    }
+
+    fn read_load(&mut self, id: ClientId) -> Option<i32> {
+        self.load.as_mut()?.experience(id)?.reads.begin(self.now);
+        self.send_load(id, &["get ", LOAD_ZNODE].concat())
+    }
+
+    /// Returns the xid, or `None` if the client can't send it.
+    fn send_load(&mut self, id: ClientId, line: &str) -> Option<i32> {
         let request = command_line::parse(line).ok()?;
-        let id = self.next_load_client(is_read(&request))?;
+        let client = &mut self.clients.get_mut(&id)?.client;
+        if !client.is_served() || client.pending().count() >= MAX_PENDING {
+            return None;
+        }
 
         let mut out = Vec::new();
-        let xid = self.clients.get_mut(&id)?.client.ask(self.now, request.clone(), &mut out).ok()?;
+        let xid = client.ask(self.now, request.clone(), &mut out).ok()?;
         self.checks.on_request(id, xid, &request);
         self.client_outputs(id, out);
-        Some((id, xid))
+        Some(xid)
     }
 
     fn next_load_client(&mut self, is_read: bool) -> Option<ClientId> {
         let load = self.load.as_mut()?;
-        let turn = &mut load.turns[usize::from(is_read)];
+        let (count, turn) = (load.count(), &mut load.turns[usize::from(is_read)]);
+        if self.edition.pins_load() {
+            let number = *turn % count;
+            *turn = number + 1;
+            return Some(ClientId(FIRST_CLIENT + number));
+        }
+
         let mut best = (MAX_PENDING, None);
-        for number in (*turn..load.count).chain(0..*turn) {
+        for number in (*turn..count).chain(0..*turn) {
             let client = &self.clients.get(&ClientId(FIRST_CLIENT + number))?.client;
             let pending = client.pending().count();
             if client.is_served() && pending < best.0 {
@@ -222,14 +299,50 @@ impl World {
 
     pub(in crate::sim) fn on_load_event(&mut self, id: ClientId, event: ClientEvent) {
         match event {
-            ClientEvent::Connected { .. } => self.measure(|measurements, now| measurements.at(now).connects += 1),
+            ClientEvent::Connected { session, fresh, .. } => self.on_load_connected(id, session, fresh),
             ClientEvent::Answer { request, .. } if is_read(&request) => {
+                self.note(id, |client, now| client.reads.end(now));
                 self.measure(|measurements, now| measurements.at(now).reads += 1);
             }
             ClientEvent::Answer { xid, outcome, .. } => self.on_load_write((id, xid), outcome.err()),
             ClientEvent::Unanswered { xid, .. } => self.on_load_write((id, xid), Some(ZkError::ConnectionLoss)),
-            ClientEvent::Over(_) => self.renew_load_session(id),
-            ClientEvent::Auth { .. } | ClientEvent::Watch { .. } | ClientEvent::Disconnected => {}
+            ClientEvent::Disconnected => self.note(id, Experience::on_disconnected),
+            ClientEvent::Over(_) => {
+                self.note_locks(id, |client, _| client.on_expired());
+                self.renew_load_session(id);
+            }
+            ClientEvent::Auth { .. } | ClientEvent::Watch { .. } => {}
+        }
+    }
+
+    fn note<T: Default>(&mut self, id: ClientId, change: impl FnOnce(&mut Experience, Instant) -> T) -> T {
+        let client = self.load.as_mut().and_then(|load| load.experience(id));
+        client.map(|client| change(client, self.now)).unwrap_or_default()
+    }
+
+    fn note_locks(&mut self, id: ClientId, loses_them: impl FnOnce(&mut Experience, Instant) -> bool) {
+        if self.note(id, loses_them) {
+            self.measure(|measurements, now| measurements.at(now).lost_locks += 1);
+        }
+    }
+
+    fn on_load_connected(&mut self, id: ClientId, session: SessionId, is_fresh: bool) {
+        self.measure(|measurements, now| measurements.at(now).connects += 1);
+        self.check_locks(id);
+        self.note(id, |client, _| client.on_connected());
+        if let Some(load) = &mut self.load {
+            load.sessions.insert(session, id);
+        }
+
+        // Read-only mode needs local sessions. An ephemeral znode makes this one known to all servers.
+        if is_fresh && self.deployment().is_some_and(|deployment| deployment.read_only) {
+            self.send_load(id, &["create -e -s ", LOAD_ZNODE, "- 1"].concat());
+        }
+        if self.edition.pins_load() && self.note(id, |client, _| client.writes.is_open()) {
+            self.write_load(id);
+        }
+        if self.edition.pins_load() && self.note(id, |client, _| client.reads.is_open()) {
+            self.read_load(id);
         }
     }
 
@@ -240,15 +353,39 @@ impl World {
             // These errors are committed like any write. Somebody else has created or deleted the znode.
             None | Some(ZkError::NodeExists | ZkError::NoNode | ZkError::NoAuth) => {
                 load.has_znode = error != Some(ZkError::NoNode);
+                self.note(request.0, |client, now| client.writes.end(now));
                 self.measure(|measurements, now| measurements.on_write(now, sent));
             }
             Some(_) => self.measure(|measurements, now| measurements.at(now).failed_writes += 1),
         }
+        if error == Some(ZkError::NotReadOnly) {
+            self.leave_read_only_server(request.0);
+        }
+    }
+
+    /// Like Apache's client, it moves when it finds a server that takes writes.
+    fn leave_read_only_server(&mut self, id: ClientId) {
+        let is_cut = |a, b| self.net.is_cut(a, b) || self.net.is_cut(b, a);
+        let takes_writes = |process: &&Process| {
+            let is_read_only = process.server.as_ref().is_some_and(|server| server.service().is_read_only());
+            process.serves()
+                && !is_read_only
+                && !process.paused
+                && !is_cut(Place::Client(id), Place::Server(process.id))
+        };
+        let Some(home) = self.processes.iter().find(takes_writes).map(|process| process.id) else { return };
+
+        self.leave_server(id);
+        if let Some(actor) = self.clients.get_mut(&id) {
+            actor.home = home;
+        }
+        self.redial(id, Duration::ZERO);
     }
 
     fn renew_load_session(&mut self, id: ClientId) {
+        let session = self.load_session();
         let Some(actor) = self.clients.get_mut(&id) else { return };
-        actor.client = Client::new(self.spec.session_ms);
+        actor.client = session;
         if let Some(conn) = actor.conn.take() {
             self.close(conn, Place::Client(id), false);
         }
@@ -259,8 +396,27 @@ impl World {
         let Some(load) = &mut self.load else { return };
         let from = core::mem::replace(&mut load.searched, self.checks.committed());
         let headers = self.checks.committed_from(from.min(load.searched)).filter_map(|txn| TxnHeader::peek(txn).ok());
-        let expired = headers.filter(|(header, kind)| header.cxid == 0 && *kind == OpCode::CloseSession.code()).count();
-        self.measure(|measurements, now| measurements.at(now).expired_sessions += expired as u32);
+        let mut expired = 0;
+        for (header, _) in headers.filter(|(header, kind)| header.cxid == 0 && *kind == OpCode::CloseSession.code()) {
+            expired += 1;
+            if let Some(client) = load.sessions.remove(&header.session).and_then(|id| load.experience(id)) {
+                client.sessions_lost += 1;
+            }
+        }
+        self.measure(|measurements, now| measurements.at(now).expired_sessions += expired);
+    }
+
+    fn count_lost_locks(&mut self) {
+        let Some(load) = self.load.as_mut().filter(|load| load.locks_due <= self.now) else { return };
+        load.locks_due = self.now + Sample::LENGTH;
+        for number in 0..load.count() {
+            self.check_locks(ClientId(FIRST_CLIENT + number));
+        }
+    }
+
+    fn check_locks(&mut self, id: ClientId) {
+        let timeout = Duration::from_millis(self.deployment().map_or(0, Deployment::granted_session_ms).into());
+        self.note_locks(id, |client, now| client.on_time(now, timeout));
     }
 }
 

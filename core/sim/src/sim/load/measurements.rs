@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 use serde::Serialize;
+use zebu_protocol::id::ServerId;
 use zebu_protocol::time::Instant;
 
 /// What happened in one [`Sample::LENGTH`].
@@ -23,6 +24,8 @@ pub struct Sample {
     pub connects: u32,
     /// Sessions that the ensemble has expired, whether their clients know it or not.
     pub expired_sessions: u32,
+    /// Clients that would have given up their locks with Curator.
+    pub lost_locks: u32,
     /// Leaders that began to serve.
     pub elections: u32,
     /// The time without a leader that runs and reaches a quorum, microseconds.
@@ -53,6 +56,9 @@ pub struct Measurements {
     outages: Vec<(Instant, Instant)>,
     leaderless: Vec<(Instant, Instant)>,
     leaderless_since: Option<Instant>,
+    /// The servers that have started with an empty disk and don't serve yet, and since when.
+    catching_up: Vec<(ServerId, Instant)>,
+    longest_catch_up: Duration,
 }
 
 impl Measurements {
@@ -68,6 +74,8 @@ impl Measurements {
             outages,
             leaderless,
             leaderless_since,
+            catching_up: Vec::new(),
+            longest_catch_up: Duration::ZERO,
         }
     }
 
@@ -109,6 +117,21 @@ impl Measurements {
         let began_badly = || self.samples.iter().any(|sample| sample.failed_writes > 0 || sample.leaderless_us > 0);
         let due = self.last_write.or_else(|| began_badly().then_some(self.began))? + self.interval;
         (self.upto > due + self.resolution()).then_some((due, self.upto))
+    }
+
+    /// The longest time from the start of a server with an empty disk until it served. `None` while one doesn't.
+    pub fn catch_up(&self) -> Option<Duration> {
+        self.catching_up.is_empty().then_some(self.longest_catch_up)
+    }
+
+    pub(super) fn on_empty_start(&mut self, now: Instant, server: ServerId) {
+        self.catching_up.push((server, now));
+    }
+
+    pub(super) fn on_serving(&mut self, now: Instant, server: ServerId) {
+        for (_, since) in self.catching_up.extract_if(.., |(other, _)| *other == server) {
+            self.longest_catch_up = self.longest_catch_up.max(now.since(since));
+        }
     }
 
     /// Lets time pass, and returns the current sample.

@@ -1,6 +1,6 @@
 //! Cuts, delays and repairs the links between servers.
 
-use super::{LinkState, Net};
+use super::{LinkState, Net, Payload};
 use crate::sim::command::fault::UnsteadyLink;
 use crate::sim::queue::Queue;
 use crate::sim::topology::Node;
@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::time::Instant;
+use zebu_protocol::wire::peer::PeerMsg;
 
 impl Net {
     /// Cuts all links between the groups. The servers that are in no group form one more.
@@ -52,6 +53,21 @@ impl Net {
         let link = self.links.entry((from, to)).or_default();
         *link = LinkState { jitter, loss, copies, ..*link };
         self.links.retain(|_, link| !link.is_usual());
+    }
+
+    /// Nothing that is sent from now on arrives at `ends[towards]` before this time.
+    pub fn occupy(&mut self, conn: u64, towards: u8, until: Instant) {
+        if let Some(conn) = self.conns.get_mut(&conn) {
+            let channel = &mut conn.channels[usize::from(towards)];
+            channel.last_due = channel.last_due.max(until);
+        }
+    }
+
+    /// The ends of an open connection, if a snapshot is on its way.
+    pub fn snapshot_ends(&self, conn: u64) -> Option<[Place; 2]> {
+        let conn = self.conns.get(&conn).filter(|conn| conn.listens(0) && conn.listens(1))?;
+        let mut packets = conn.channels.iter().flat_map(|channel| &channel.queue);
+        packets.any(|packet| matches!(packet.payload, Payload::Packet(PeerMsg::Snap { .. }))).then_some(conn.ends)
     }
 
     pub fn link_views(&self) -> Vec<LinkView> {

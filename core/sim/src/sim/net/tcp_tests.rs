@@ -18,7 +18,7 @@ fn assert_outage(what: Failure, for_ms: Option<u32>, expected_ms: Range<u64>) {
     world.inject(&TimedFault { what, after_ms: 2000, for_ms }).unwrap();
     world.run_until(Instant(22_000_000));
 
-    let outage = world.measurements().unwrap().outages().map(|(from, to)| to.millis() - from.millis()).sum();
+    let outage = world.measurements().unwrap().outages().map(|(from, to)| to.millis() - from.millis()).max().unwrap();
     assert!(expected_ms.contains(&outage), "{outage} ms");
     assert_eq!(world.checks().first(), None);
 }

@@ -1,6 +1,9 @@
 //! Timed faults as data.
 
 use crate::sim::deployment::Location;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
 use core::fmt;
 use core::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
@@ -9,9 +12,10 @@ use zebu_stream::ClientId;
 /// A failure with its beginning and its duration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct TimedFault {
+#[non_exhaustive]
+pub struct FaultSpec {
     /// What fails.
-    pub what: Failure,
+    pub what: FailureSpec,
     /// It begins this long after it was injected.
     #[serde(default)]
     pub after_ms: u32,
@@ -23,7 +27,8 @@ pub struct TimedFault {
 /// What fails, and how much.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub enum Failure {
+#[non_exhaustive]
+pub enum FailureSpec {
     /// The servers' processes end. Their machines close and refuse connections, so the others notice at once.
     Crash(Location),
     /// The machines stop without notice. A site's clients reach nobody either.
@@ -50,14 +55,21 @@ pub enum Failure {
     PauseClient(ClientId),
     /// This many clients of a deployment connect at once. If it has fewer, the others open new sessions and stay.
     Reconnect { clients: u32 },
+    /// The disks take no more data. A server ends at its next write, and starts again when the fault ends.
+    FullDisk(Location),
+    /// The servers crash and lose all their files. They start with empty disks when the fault ends.
+    LostDisk(Location),
+    /// The links to other servers lose or damage this share of their packets. TCP sends them again.
+    LossyNetwork { of: Location, percent: u32 },
 }
 
 /// Changes the timed faults of a world.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum FaultCommand {
+#[non_exhaustive]
+pub enum FaultChange {
     /// Schedules a fault.
-    Inject(TimedFault),
+    Inject(FaultSpec),
     /// Ends or cancels the fault with this index in [`World::timed_faults`](crate::sim::World::timed_faults).
     EndFault(usize),
 }
@@ -83,14 +95,21 @@ pub enum TimedFaultError {
     OtherProtocol,
 }
 
-impl From<Failure> for TimedFault {
+impl From<FailureSpec> for FaultSpec {
     /// It begins at once and stays.
-    fn from(what: Failure) -> TimedFault {
-        TimedFault { what, after_ms: 0, for_ms: None }
+    fn from(what: FailureSpec) -> FaultSpec {
+        FaultSpec { what, after_ms: 0, for_ms: None }
     }
 }
 
-impl Failure {
+impl FaultSpec {
+    /// A fault that begins after `after_ms`, and lasts for `for_ms` or until it is repaired.
+    pub fn new(what: FailureSpec, after_ms: u32, for_ms: Option<u32>) -> FaultSpec {
+        FaultSpec { what, after_ms, for_ms }
+    }
+}
+
+impl FailureSpec {
     /// The servers and sites that it names.
     pub fn locations(&self) -> &[Location] {
         match self {
@@ -99,6 +118,9 @@ impl Failure {
             | Self::Pause(of)
             | Self::CutOff(of)
             | Self::CutIncoming(of)
+            | Self::FullDisk(of)
+            | Self::LostDisk(of)
+            | Self::LossyNetwork { of, .. }
             | Self::SlowDisk { of, .. }
             | Self::SlowNetwork { of, .. } => core::slice::from_ref(of),
             Self::ResetLink(between)
@@ -113,33 +135,40 @@ impl Failure {
     pub fn is_momentary(&self) -> bool {
         matches!(self, Self::ResetLink(_) | Self::Reconnect { .. })
     }
-}
 
-impl fmt::Display for Failure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    /// It in words, with these names for its [locations](FailureSpec::locations).
+    pub(crate) fn words(&self, names: &[String]) -> String {
+        let [a, b] = [0, 1].map(|index| names.get(index).map_or("", String::as_str));
         match self {
-            Self::Crash(of) => write!(f, "{of} crashes"),
-            Self::PowerOff(of) => write!(f, "{of} loses power"),
-            Self::Pause(of) => write!(f, "{of} pauses"),
-            Self::CutOff(of) => write!(f, "{of} is cut off"),
-            Self::CutIncoming(of) => write!(f, "{of} receives nothing"),
-            Self::SlowDisk { of, delay_ms } => write!(f, "syncs of {of} take {delay_ms} ms longer"),
-            Self::SlowNetwork { of, delay_ms } => write!(f, "messages of {of} take {delay_ms} ms longer"),
-            Self::ResetLink([a, b]) => write!(f, "the link between {a} and {b} is reset"),
-            Self::CutLink([a, b]) => write!(f, "the link between {a} and {b} is cut"),
-            Self::SlowLink { between: [a, b], delay_ms } => {
-                write!(f, "the link between {a} and {b} takes {delay_ms} ms longer")
+            Self::Crash(_) => format!("{a} crashes"),
+            Self::PowerOff(_) => format!("{a} loses power"),
+            Self::Pause(_) => format!("{a} pauses"),
+            Self::CutOff(_) => format!("{a} is cut off"),
+            Self::CutIncoming(_) => format!("{a} receives nothing"),
+            Self::FullDisk(_) => format!("{a} has a full disk"),
+            Self::LostDisk(_) => format!("{a} loses its disk"),
+            Self::SlowDisk { delay_ms, .. } => format!("syncs of {a} take {delay_ms} ms longer"),
+            Self::SlowNetwork { delay_ms, .. } => format!("messages of {a} take {delay_ms} ms longer"),
+            Self::LossyNetwork { percent, .. } => format!("links of {a} lose {percent} % of packets"),
+            Self::ResetLink(_) => format!("the link between {a} and {b} is reset"),
+            Self::CutLink(_) => format!("the link between {a} and {b} is cut"),
+            Self::SlowLink { delay_ms, .. } => format!("the link between {a} and {b} takes {delay_ms} ms longer"),
+            Self::FlappingLink { down_ms, up_ms, .. } => {
+                format!("the link between {a} and {b} flaps ({down_ms} ms down, {up_ms} ms up)")
             }
-            Self::FlappingLink { between: [a, b], down_ms, up_ms } => {
-                write!(f, "the link between {a} and {b} flaps ({down_ms} ms down, {up_ms} ms up)")
-            }
-            Self::PauseClient(client) => write!(f, "client {client} pauses"),
-            Self::Reconnect { clients } => write!(f, "{clients} clients connect at once"),
+            Self::PauseClient(client) => format!("client {client} pauses"),
+            Self::Reconnect { clients } => format!("{clients} clients connect at once"),
         }
     }
 }
 
-impl fmt::Display for TimedFault {
+impl fmt::Display for FailureSpec {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.words(&Vec::from_iter(self.locations().iter().map(ToString::to_string))))
+    }
+}
+
+impl fmt::Display for FaultSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.after_ms > 0 {
             write!(f, "after {} ms, ", self.after_ms)?;
@@ -149,7 +178,7 @@ impl fmt::Display for TimedFault {
     }
 }
 
-impl fmt::Display for FaultCommand {
+impl fmt::Display for FaultChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Inject(fault) => fault.fmt(f),

@@ -1,8 +1,9 @@
 //! What a failure does to single servers and links.
 
-use super::description::Failure;
+use super::description::FailureSpec;
 use crate::sim::World;
-use crate::sim::command::{ClientId, Command};
+use crate::sim::command::fault::Fault;
+use crate::sim::command::{ClientId, Command, DiskDamage};
 use crate::sim::deployment::Location;
 use crate::sim::topology::Node;
 use crate::sim::view::Place;
@@ -16,35 +17,45 @@ pub(super) enum Impairment {
     NoPower(ServerId),
     Cut(Node, Node),
     Delay(Node, Node),
+    Loss(ServerId, ServerId),
     DiskDelay(ServerId),
+    DiskFull(ServerId),
     Paused(ServerId),
     ClientPaused(ClientId),
     Down(ServerId),
+    Wiped(ServerId),
 }
 
 impl World {
-    /// The impairments while a failure is in effect, and the milliseconds of those that are delays.
-    pub(super) fn impairments_of(&self, failure: &Failure) -> (Vec<Impairment>, u32) {
+    /// The impairments while a failure is in effect, and the size of those that have one.
+    pub(super) fn impairments_of(&self, failure: &FailureSpec) -> (Vec<Impairment>, u32) {
         let servers = |of, make: fn(ServerId) -> Impairment| self.servers_at(of).into_iter().map(make).collect();
         let cuts = |links| both_ways(links, Impairment::Cut);
         let delays = |links| both_ways(links, Impairment::Delay);
 
         match failure {
-            Failure::Crash(of) => (servers(of, Impairment::Down), 0),
-            Failure::PowerOff(of) => {
+            FailureSpec::Crash(of) => (servers(of, Impairment::Down), 0),
+            FailureSpec::PowerOff(of) => {
                 let mut of_clients = self.links_into(of);
                 of_clients.retain(|(_, to)| matches!(to, Node::Clients(_)));
                 ([servers(of, Impairment::NoPower), servers(of, Impairment::Down), cuts(of_clients)].concat(), 0)
             }
-            Failure::Pause(of) => (servers(of, Impairment::Paused), 0),
-            Failure::CutOff(of) => (cuts(self.links_into(of)), 0),
-            Failure::CutIncoming(of) => (self.links_into(of).iter().map(|(a, b)| Impairment::Cut(*a, *b)).collect(), 0),
-            Failure::SlowDisk { of, delay_ms } => (servers(of, Impairment::DiskDelay), *delay_ms),
-            Failure::SlowNetwork { of, delay_ms } => (delays(self.links_into(of)), *delay_ms),
-            Failure::CutLink(between) | Failure::FlappingLink { between, .. } => (cuts(self.links_between(between)), 0),
-            Failure::SlowLink { between, delay_ms } => (delays(self.links_between(between)), *delay_ms),
-            Failure::PauseClient(client) => (Vec::from([Impairment::ClientPaused(*client)]), 0),
-            Failure::ResetLink(_) | Failure::Reconnect { .. } => (Vec::new(), 0),
+            FailureSpec::FullDisk(of) => (servers(of, Impairment::DiskFull), 0),
+            FailureSpec::LostDisk(of) => ([servers(of, Impairment::Down), servers(of, Impairment::Wiped)].concat(), 0),
+            FailureSpec::LossyNetwork { of, percent } => (losses(&self.links_into(of)), *percent),
+            FailureSpec::Pause(of) => (servers(of, Impairment::Paused), 0),
+            FailureSpec::CutOff(of) => (cuts(self.links_into(of)), 0),
+            FailureSpec::CutIncoming(of) => {
+                (self.links_into(of).iter().map(|(a, b)| Impairment::Cut(*a, *b)).collect(), 0)
+            }
+            FailureSpec::SlowDisk { of, delay_ms } => (servers(of, Impairment::DiskDelay), *delay_ms),
+            FailureSpec::SlowNetwork { of, delay_ms } => (delays(self.links_into(of)), *delay_ms),
+            FailureSpec::CutLink(between) | FailureSpec::FlappingLink { between, .. } => {
+                (cuts(self.links_between(between)), 0)
+            }
+            FailureSpec::SlowLink { between, delay_ms } => (delays(self.links_between(between)), *delay_ms),
+            FailureSpec::PauseClient(client) => (Vec::from([Impairment::ClientPaused(*client)]), 0),
+            FailureSpec::ResetLink(_) | FailureSpec::Reconnect { .. } => (Vec::new(), 0),
         }
     }
 
@@ -80,7 +91,11 @@ impl World {
         let process = |id| self.processes.of(id);
         let link = |from, to| self.net.links.get(&(from, to)).copied().unwrap_or_default();
         match impairment {
-            Impairment::NoPower(id) | Impairment::Down(id) => process(id).is_some_and(|p| !p.is_running()),
+            Impairment::NoPower(id) | Impairment::Down(id) | Impairment::Wiped(id) => {
+                process(id).is_some_and(|p| !p.is_running())
+            }
+            Impairment::DiskFull(id) => process(id).is_some_and(|p| p.disk.full),
+            Impairment::Loss(from, to) => link(from, to).loss > 0,
             Impairment::Paused(id) => self.is_paused(Place::Server(id)),
             Impairment::ClientPaused(id) => self.is_paused(Place::Client(id)),
             Impairment::DiskDelay(id) => process(id).is_some_and(|p| !p.disk.extra.is_zero()),
@@ -92,29 +107,39 @@ impl World {
     }
 
     /// Begins an impairment, or changes its size. `both` is for a cut whose other direction begins too.
-    pub(super) fn impair(&mut self, impairment: Impairment, millis: u32, both: bool) {
+    pub(super) fn impair(&mut self, impairment: Impairment, size: u32, both: bool) {
         let topology = &mut self.net.topology;
         match impairment {
             Impairment::NoPower(server) => {
                 topology.powered_off.insert(server);
             }
             Impairment::Down(server) => self.command_if_needed(&Command::Kill { server }),
+            Impairment::Wiped(server) => {
+                self.command_if_needed(&Command::Damage { server, what: DiskDamage::Everything });
+            }
+            Impairment::DiskFull(server) => {
+                self.command_if_needed(&Command::Fault(Fault::DiskFull { server, full: true }));
+            }
+            Impairment::Loss(from, to) => {
+                let fault = Fault::Unsteady { from, to, jitter_ms: 0, loss_percent: size, copy_percent: 0 };
+                self.command_if_needed(&Command::Fault(fault));
+            }
             Impairment::Paused(server) => self.command_if_needed(&Command::Pause { server }),
             Impairment::ClientPaused(client) => self.command_if_needed(&Command::PauseClient { client }),
-            Impairment::DiskDelay(server) => self.command_if_needed(&Command::DiskDelay { server, millis }),
+            Impairment::DiskDelay(server) => self.command_if_needed(&Command::DiskDelay { server, millis: size }),
             Impairment::Cut(Node::Server(from), Node::Server(to)) => {
                 if !self.has(impairment) {
                     self.command_if_needed(&Command::Cut { from, to, both });
                 }
             }
             Impairment::Delay(Node::Server(from), Node::Server(to)) => {
-                self.command_if_needed(&Command::Delay { from, to, millis });
+                self.command_if_needed(&Command::Delay { from, to, millis: size });
             }
             Impairment::Cut(from, to) => {
                 topology.client_cuts.insert((from, to));
             }
             Impairment::Delay(from, to) => {
-                topology.client_delays.insert((from, to), Duration::from_millis(millis.into()));
+                topology.client_delays.insert((from, to), Duration::from_millis(size.into()));
             }
         }
     }
@@ -129,9 +154,16 @@ impl World {
                 self.net.topology.powered_off.remove(&server);
             }
             Impairment::Down(server) => self.command_if_needed(&Command::Restart { server }),
+            Impairment::Wiped(server) => self.measure_empty_start(server),
+            Impairment::DiskFull(server) => {
+                self.command_if_needed(&Command::Fault(Fault::DiskFull { server, full: false }));
+                if self.processes.of(server).is_some_and(|process| process.halted) {
+                    self.command_if_needed(&Command::Restart { server });
+                }
+            }
             Impairment::Paused(server) => self.command_if_needed(&Command::Resume { server }),
             Impairment::ClientPaused(client) => self.command_if_needed(&Command::ResumeClient { client }),
-            Impairment::DiskDelay(_) | Impairment::Delay(Node::Server(_), Node::Server(_)) => {
+            Impairment::DiskDelay(_) | Impairment::Loss(..) | Impairment::Delay(Node::Server(_), Node::Server(_)) => {
                 self.impair(impairment, 0, false);
             }
             Impairment::Cut(Node::Server(from), Node::Server(to)) => {
@@ -180,4 +212,13 @@ fn links(from: &[Node], to: &[Node]) -> Vec<(Node, Node)> {
 
 fn both_ways(links: Vec<(Node, Node)>, make: fn(Node, Node) -> Impairment) -> Vec<Impairment> {
     links.into_iter().flat_map(|(a, b)| [make(a, b), make(b, a)]).collect()
+}
+
+/// Only links between servers can lose packets.
+fn losses(links: &[(Node, Node)]) -> Vec<Impairment> {
+    let of_servers = |link: &(Node, Node)| match *link {
+        (Node::Server(a), Node::Server(b)) => Some([Impairment::Loss(a, b), Impairment::Loss(b, a)]),
+        _ => None,
+    };
+    links.iter().filter_map(of_servers).flatten().collect()
 }

@@ -1,12 +1,14 @@
 //! Faults with a size and a duration, of servers, links and whole sites.
 //!
-//! [`World::inject`](crate::sim::World::inject) schedules one. The world begins and ends it with ordinary commands.
+//! [`World::add_fault`](crate::sim::World::add_fault) schedules one. The world begins and ends it with ordinary commands.
 
 mod description;
 mod impairment;
 mod parts;
+mod released;
 mod schedule;
 
-pub use description::{Failure, FaultCommand, TimedFault, TimedFaultError};
+pub use description::{FailureSpec, FaultChange, FaultSpec, TimedFaultError};
+pub use released::{Failure, FaultCommand, TimedFault};
 pub(super) use schedule::Schedule;
-pub use schedule::ScheduledFault;
+pub use schedule::{MAX_LOSS_PERCENT, ScheduledFault};

@@ -1,12 +1,12 @@
 //! A failure as a name, locations and numbers, for links and forms.
 
-use super::description::Failure;
+use super::description::FailureSpec;
 use crate::sim::deployment::Location;
 use alloc::vec;
 use alloc::vec::Vec;
 use zebu_stream::ClientId;
 
-impl Failure {
+impl FailureSpec {
     /// The name of its kind, as in JSON, and its numbers in the order of its fields.
     pub fn name_and_numbers(&self) -> (&'static str, Vec<u32>) {
         match *self {
@@ -17,6 +17,9 @@ impl Failure {
             Self::CutIncoming(_) => ("cut-incoming", vec![]),
             Self::SlowDisk { delay_ms, .. } => ("slow-disk", vec![delay_ms]),
             Self::SlowNetwork { delay_ms, .. } => ("slow-network", vec![delay_ms]),
+            Self::FullDisk(_) => ("full-disk", vec![]),
+            Self::LostDisk(_) => ("lost-disk", vec![]),
+            Self::LossyNetwork { percent, .. } => ("lossy-network", vec![percent]),
             Self::ResetLink(_) => ("reset-link", vec![]),
             Self::CutLink(_) => ("cut-link", vec![]),
             Self::SlowLink { delay_ms, .. } => ("slow-link", vec![delay_ms]),
@@ -26,8 +29,8 @@ impl Failure {
         }
     }
 
-    /// The reverse of [`Failure::name_and_numbers`] and [`Failure::locations`]; `None` if the parts don't fit.
-    pub fn from_parts(name: &str, locations: &[Location], numbers: &[u32]) -> Option<Failure> {
+    /// The reverse of [`FailureSpec::name_and_numbers`] and [`FailureSpec::locations`]; `None` if the parts don't fit.
+    pub fn from_parts(name: &str, locations: &[Location], numbers: &[u32]) -> Option<FailureSpec> {
         let one = || if let [only] = locations { Some(only.clone()) } else { None };
         let two = || <&[Location; 2]>::try_from(locations).ok().cloned();
 
@@ -39,6 +42,9 @@ impl Failure {
             ("cut-incoming", []) => Self::CutIncoming(one()?),
             ("slow-disk", &[delay_ms]) => Self::SlowDisk { of: one()?, delay_ms },
             ("slow-network", &[delay_ms]) => Self::SlowNetwork { of: one()?, delay_ms },
+            ("full-disk", []) => Self::FullDisk(one()?),
+            ("lost-disk", []) => Self::LostDisk(one()?),
+            ("lossy-network", &[percent]) => Self::LossyNetwork { of: one()?, percent },
             ("reset-link", []) => Self::ResetLink(two()?),
             ("cut-link", []) => Self::CutLink(two()?),
             ("slow-link", &[delay_ms]) => Self::SlowLink { between: two()?, delay_ms },

@@ -1,7 +1,8 @@
 //! Begins and ends timed faults. If two of them affect the same server or link, it recovers when both have ended.
 
-use super::description::{Failure, TimedFault, TimedFaultError};
+use super::description::{FailureSpec, FaultSpec, TimedFaultError};
 use super::impairment::Impairment;
+use super::released::{Failure, TimedFault};
 use crate::sim::World;
 use crate::sim::command::Command;
 use crate::sim::command::fault::MAX_DURATION_MS;
@@ -14,6 +15,9 @@ use core::time::Duration;
 use zebu_protocol::collections::BTreeMap;
 use zebu_protocol::time::Instant;
 
+/// The largest share of packets that a link can lose.
+pub const MAX_LOSS_PERCENT: u32 = 90;
+
 const MAX_FAULTS: usize = 50;
 
 /// The latest beginning and the longest duration: an hour.
@@ -23,6 +27,8 @@ const MAX_TIME_MS: u32 = 3_600_000;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ScheduledFault {
     /// What fails.
+    pub failure: FailureSpec,
+    /// The same, or the nearest failure that the released type has.
     pub what: Failure,
     /// When it begins.
     pub begins: Instant,
@@ -38,7 +44,7 @@ impl ScheduledFault {
     fn switch(&mut self, now: Instant) {
         self.is_in_effect = !self.is_in_effect;
         self.next_change = self.ends;
-        if let Failure::FlappingLink { down_ms, up_ms, .. } = self.what {
+        if let FailureSpec::FlappingLink { down_ms, up_ms, .. } = self.failure {
             let phase_ends = now + millis(if self.is_in_effect { down_ms } else { up_ms });
             self.next_change = Some(self.ends.map_or(phase_ends, |ends| ends.min(phase_ends)));
         }
@@ -60,19 +66,19 @@ impl Schedule {
     }
 
     /// Switches the faults that are due, and removes those that are over. Returns those that begin.
-    fn advance(&mut self, now: Instant, queue: &mut Queue) -> Vec<Failure> {
-        self.0.retain(|fault| fault.what.is_momentary() || fault.ends.is_none_or(|ends| ends > now));
+    fn advance(&mut self, now: Instant, queue: &mut Queue) -> Vec<FailureSpec> {
+        self.0.retain(|fault| fault.failure.is_momentary() || fault.ends.is_none_or(|ends| ends > now));
 
         let mut begun = Vec::new();
         for fault in self.0.iter_mut().filter(|fault| fault.is_due(now)) {
             fault.switch(now);
-            begun.extend(fault.is_in_effect.then(|| fault.what.clone()));
+            begun.extend(fault.is_in_effect.then(|| fault.failure.clone()));
             if let Some(at) = fault.next_change {
                 queue.push(at, Due::TimedFault { at });
             }
         }
 
-        self.0.retain(|fault| !(fault.is_in_effect && fault.what.is_momentary()));
+        self.0.retain(|fault| !(fault.is_in_effect && fault.failure.is_momentary()));
         begun
     }
 }
@@ -82,14 +88,21 @@ impl World {
     ///
     /// # Errors
     /// Why it was refused; the world is then as it was.
-    pub fn inject(&mut self, fault: &TimedFault) -> Result<(), TimedFaultError> {
+    pub fn add_fault(&mut self, fault: &FaultSpec) -> Result<(), TimedFaultError> {
         check_numbers(fault)?;
         self.check_failure(&fault.what)?;
 
         let begins = self.now + millis(fault.after_ms);
         let ends = fault.for_ms.map(|ms| begins + millis(ms));
-        let what = fault.what.clone();
-        self.schedule.0.push(ScheduledFault { what, begins, ends, is_in_effect: false, next_change: Some(begins) });
+        let (failure, what) = (fault.what.clone(), Failure::nearest(&fault.what));
+        self.schedule.0.push(ScheduledFault {
+            failure,
+            what,
+            begins,
+            ends,
+            is_in_effect: false,
+            next_change: Some(begins),
+        });
 
         if begins == self.now {
             self.on_timed_fault();
@@ -97,6 +110,14 @@ impl World {
             self.queue.push(begins, Due::TimedFault { at: begins });
         }
         Ok(())
+    }
+
+    /// Like [`World::add_fault`].
+    ///
+    /// # Errors
+    /// Like [`World::add_fault`].
+    pub fn inject(&mut self, fault: &TimedFault) -> Result<(), TimedFaultError> {
+        self.add_fault(&fault.clone().into())
     }
 
     pub(crate) fn end_timed_fault(&mut self, index: usize) -> Result<(), TimedFaultError> {
@@ -115,7 +136,7 @@ impl World {
         &self.schedule.0
     }
 
-    fn check_failure(&self, failure: &Failure) -> Result<(), TimedFaultError> {
+    fn check_failure(&self, failure: &FailureSpec) -> Result<(), TimedFaultError> {
         if self.schedule.0.len() >= MAX_FAULTS {
             return Err(TimedFaultError::TooMany(MAX_FAULTS));
         }
@@ -124,11 +145,11 @@ impl World {
         }
 
         match failure {
-            Failure::Reconnect { .. } if self.deployed.is_none() => Err(TimedFaultError::NoDeployment),
-            Failure::PauseClient(client) if self.client_is_over(*client) => {
+            FailureSpec::Reconnect { .. } if self.deployed.is_none() => Err(TimedFaultError::NoDeployment),
+            FailureSpec::PauseClient(client) if self.client_is_over(*client) => {
                 Err(TimedFaultError::UnknownClient(*client))
             }
-            Failure::ResetLink(between) if self.links_between(between).is_empty() => Err(TimedFaultError::NoEffect),
+            FailureSpec::ResetLink(between) if self.links_between(between).is_empty() => Err(TimedFaultError::NoEffect),
             _ if !failure.is_momentary() && self.impairments_of(failure).0.is_empty() => Err(TimedFaultError::NoEffect),
             _ => Ok(()),
         }
@@ -146,10 +167,10 @@ impl World {
         (self.first_place(), false)
     }
 
-    fn begin_failure(&mut self, failure: &Failure) {
+    fn begin_failure(&mut self, failure: &FailureSpec) {
         match failure {
-            Failure::ResetLink(between) => self.reset_link(between),
-            Failure::Reconnect { clients } => self.reconnect_load(*clients),
+            FailureSpec::ResetLink(between) => self.reset_link(between),
+            FailureSpec::Reconnect { clients } => self.reconnect_load(*clients),
             lasting => {
                 let (own, _) = self.impairments_of(lasting);
                 for (impairment, size) in self.impairments().iter().filter(|(one, _)| own.contains(one)) {
@@ -173,7 +194,7 @@ impl World {
 
     fn is_repaired(&self, fault: &ScheduledFault, command: &Command) -> bool {
         // Only one command repairs the links of clients. Otherwise they recover with the rest of their fault.
-        let (mut impairments, _) = self.impairments_of(&fault.what);
+        let (mut impairments, _) = self.impairments_of(&fault.failure);
         impairments.retain(|impairment| !impairment.is_on_client_link());
 
         if fault.is_in_effect && !impairments.is_empty() {
@@ -187,7 +208,7 @@ impl World {
     fn impairments(&self) -> BTreeMap<Impairment, u32> {
         let mut all = BTreeMap::new();
         for fault in self.schedule.0.iter().filter(|fault| fault.is_in_effect) {
-            let (impairments, size) = self.impairments_of(&fault.what);
+            let (impairments, size) = self.impairments_of(&fault.failure);
             for impairment in impairments {
                 let largest = all.entry(impairment).or_insert(size);
                 *largest = size.max(*largest);
@@ -210,7 +231,7 @@ impl World {
     }
 }
 
-fn check_numbers(fault: &TimedFault) -> Result<(), TimedFaultError> {
+fn check_numbers(fault: &FaultSpec) -> Result<(), TimedFaultError> {
     let check = |field, value: u32, allowed: RangeInclusive<u32>| {
         if allowed.contains(&value) { Ok(()) } else { Err(TimedFaultError::OutOfRange { field, allowed }) }
     };
@@ -218,21 +239,24 @@ fn check_numbers(fault: &TimedFault) -> Result<(), TimedFaultError> {
     check("for_ms", fault.for_ms.unwrap_or(1), 1..=MAX_TIME_MS)?;
 
     match fault.what {
-        Failure::SlowDisk { delay_ms, .. }
-        | Failure::SlowNetwork { delay_ms, .. }
-        | Failure::SlowLink { delay_ms, .. } => check("delay_ms", delay_ms, 1..=MAX_DURATION_MS),
-        Failure::FlappingLink { down_ms, up_ms, .. } => {
+        FailureSpec::SlowDisk { delay_ms, .. }
+        | FailureSpec::SlowNetwork { delay_ms, .. }
+        | FailureSpec::SlowLink { delay_ms, .. } => check("delay_ms", delay_ms, 1..=MAX_DURATION_MS),
+        FailureSpec::FlappingLink { down_ms, up_ms, .. } => {
             check("down_ms", down_ms, 10..=MAX_DURATION_MS).and(check("up_ms", up_ms, 10..=MAX_DURATION_MS))
         }
-        Failure::Reconnect { clients } => check("clients", clients, 1..=MAX_CLIENTS),
-        Failure::Crash(_)
-        | Failure::PowerOff(_)
-        | Failure::Pause(_)
-        | Failure::CutOff(_)
-        | Failure::CutIncoming(_)
-        | Failure::ResetLink(_)
-        | Failure::CutLink(_)
-        | Failure::PauseClient(_) => Ok(()),
+        FailureSpec::Reconnect { clients } => check("clients", clients, 1..=MAX_CLIENTS),
+        FailureSpec::LossyNetwork { percent, .. } => check("percent", percent, 1..=MAX_LOSS_PERCENT),
+        FailureSpec::FullDisk(_)
+        | FailureSpec::LostDisk(_)
+        | FailureSpec::Crash(_)
+        | FailureSpec::PowerOff(_)
+        | FailureSpec::Pause(_)
+        | FailureSpec::CutOff(_)
+        | FailureSpec::CutIncoming(_)
+        | FailureSpec::ResetLink(_)
+        | FailureSpec::CutLink(_)
+        | FailureSpec::PauseClient(_) => Ok(()),
     }
 }
 

@@ -16,6 +16,10 @@ pub const OWN_GROUPS: &str = "own";
 pub const VOTER: &str = "voter";
 pub const OBSERVER: &str = "observer";
 
+/// The choices of [`Field::ReadOnly`].
+pub const OFF: &str = "off";
+pub const ON: &str = "on";
+
 /// A value of a deployment. Sites and servers are given by their positions, which survive a new name or id.
 #[derive(Clone, Copy)]
 pub enum Field {
@@ -32,6 +36,9 @@ pub enum Field {
     Session,
     Writes,
     Reads,
+    DataSize,
+    Bandwidth,
+    ReadOnly,
     SiteName(usize),
     Clients(usize),
     RoundTrip(usize, usize),
@@ -76,6 +83,9 @@ impl Field {
             Field::Session => load.session_ms.to_string(),
             Field::Writes => load.writes_per_second.to_string(),
             Field::Reads => load.reads_per_second.to_string(),
+            Field::DataSize => deployment.data_mb.to_string(),
+            Field::Bandwidth => deployment.bandwidth_mbit.to_string(),
+            Field::ReadOnly => if deployment.read_only { ON } else { OFF }.into(),
             Field::SiteName(site) => sites[site].name.clone(),
             Field::Clients(site) => sites[site].clients.to_string(),
             Field::RoundTrip(a, b) => {
@@ -108,6 +118,9 @@ impl Field {
             Field::Session => load.session_ms = time_ms(text)?,
             Field::Writes => load.writes_per_second = whole(text)?,
             Field::Reads => load.reads_per_second = optional(text, whole)?.unwrap_or(0),
+            Field::DataSize => deployment.data_mb = optional(text, whole)?.unwrap_or(0),
+            Field::Bandwidth => deployment.bandwidth_mbit = whole(text)?,
+            Field::ReadOnly => deployment.set_read_only(text == ON),
             Field::SiteName(site) => rename_site(deployment, site, text),
             Field::Clients(site) => deployment.sites[site].clients = optional(text, whole)?.unwrap_or(0),
             Field::RoundTrip(a, b) => {

@@ -62,6 +62,7 @@ pub fn describe(texts: &Texts, remark: &Remark) -> String {
         Remark::DefaultTimeouts => texts.t(Key::DesignerRemarkDefaultTimeouts),
         Remark::OneSite => texts.t(Key::DesignerRemarkOneSite),
         Remark::GroupsAsSites => texts.t(Key::DesignerRemarkGroupsAsSites),
+        Remark::ReadOnlyWithoutLocalSessions => texts.t(Key::DesignerRemarkReadOnly),
         Remark::NotSimulated(key) => texts.fill(Key::DesignerRemarkNotSimulated, &[("key", key)]),
         Remark::Misspelled { line, key } => texts.fill(Key::DesignerRemarkMisspelled, &[("line", line), ("key", key)]),
     }

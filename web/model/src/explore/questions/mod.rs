@@ -5,10 +5,10 @@
 use crate::lessons::search::Index;
 use crate::route::Route;
 use crate::texts::{Lang, Texts};
-use zebu_core::explore::Experiment;
+use zebu_core::explore::ExperimentSpec;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{DeployedServer, Deployment, Location, Preset};
-use zebu_core::sim::timed_fault::{Failure, TimedFault};
+use zebu_core::sim::timed_fault::{FailureSpec, FaultSpec};
 
 #[cfg(test)]
 mod tests;
@@ -23,11 +23,12 @@ pub struct Question {
 /// What a link opens.
 pub enum Setup {
     Comparison(Vec<Deployment>),
-    Run(Box<Experiment>),
+    Run(Box<ExperimentSpec>),
     Lesson(&'static str),
 }
 
-pub static QUESTIONS: [Question; 10] = [
+pub static QUESTIONS: [Question; 14] = [
+    Question { name: "three-or-five", setups: three_or_five },
     Question { name: "placement", setups: placement },
     Question { name: "one-way", setups: one_way },
     Question { name: "slow-sync", setups: slow_sync },
@@ -37,6 +38,12 @@ pub static QUESTIONS: [Question; 10] = [
     Question { name: "weights", setups: || vec![weights(), four_of_nine(true), four_of_nine(false)] },
     Question { name: "lost-write", setups: || vec![Setup::Lesson("zookeeper-4643"), Setup::Lesson("zookeeper-4646")] },
     Question { name: "damaged-data", setups: || vec![Setup::Lesson("stop-with-damaged-logs")] },
+    Question {
+        name: "full-disks",
+        setups: || vec![run(Preset::OneSite.deployment(), [1, 2].map(server).map(FailureSpec::FullDisk).into())],
+    },
+    Question { name: "much-data", setups: much_data },
+    Question { name: "read-only", setups: read_only },
     Question { name: "reconnects", setups: reconnects },
 ];
 
@@ -72,17 +79,35 @@ fn index() -> Index {
     Index::of_titles(QUESTIONS.iter().map(|question| (question.name, text(question.name))))
 }
 
+fn three_or_five() -> Vec<Setup> {
+    let mut five = named(Preset::OneSite, "5");
+    five.servers.extend([4, 5].map(|id| DeployedServer::new(ServerId(id), format!("zk{id}"), "A".into())));
+    vec![Setup::Comparison(vec![named(Preset::OneSite, "3"), five])]
+}
+
+fn much_data() -> Vec<Setup> {
+    let mut deployment = named(Preset::OneSite, "500 MB, 100 Mbit/s");
+    (deployment.data_mb, deployment.bandwidth_mbit) = (500, 100);
+    vec![Setup::Comparison(vec![deployment])]
+}
+
+fn read_only() -> Vec<Setup> {
+    let mut deployment = named(Preset::ThreeRegions, "readonlymode.enabled=true");
+    deployment.set_read_only(true);
+    vec![run(deployment, vec![FailureSpec::CutOff(Location::Site("C".into()))])]
+}
+
 fn placement() -> Vec<Setup> {
     vec![Setup::Comparison(vec![Preset::TwoSites.deployment(), Preset::TieBreaker.deployment()])]
 }
 
 fn one_way() -> Vec<Setup> {
-    let deaf = |server| run(Preset::OneSite.deployment(), vec![Failure::CutIncoming(server)]);
+    let deaf = |server| run(Preset::OneSite.deployment(), vec![FailureSpec::CutIncoming(server)]);
     vec![deaf(LEADER), deaf(server(1))]
 }
 
 fn slow_sync() -> Vec<Setup> {
-    let slow = |deployment, of| run(deployment, vec![Failure::SlowDisk { of, delay_ms: 3900 }]);
+    let slow = |deployment, of| run(deployment, vec![FailureSpec::SlowDisk { of, delay_ms: 3900 }]);
     let usual = Preset::OneSite.deployment();
     let mut patient = named(Preset::OneSite, "syncLimit=10");
     patient.timeouts.sync_limit = 10;
@@ -102,13 +127,10 @@ fn timeouts() -> Vec<Setup> {
 }
 
 fn rolling_restart(order: [i64; 3]) -> Setup {
-    let restart = |(id, turn): (i64, u32)| TimedFault {
-        what: Failure::Crash(server(id)),
-        after_ms: HEALTHY_MS + turn * 8000,
-        for_ms: Some(3000),
-    };
+    let restart =
+        |(id, turn): (i64, u32)| FaultSpec::new(FailureSpec::Crash(server(id)), HEALTHY_MS + turn * 8000, Some(3000));
     let faults = order.into_iter().zip(0..).map(restart).collect();
-    Setup::Run(Box::new(Experiment { deployment: Preset::OneSite.deployment(), seed: 1, faults }))
+    Setup::Run(Box::new(ExperimentSpec::new(Preset::OneSite.deployment(), 1, faults)))
 }
 
 fn weights() -> Setup {
@@ -130,20 +152,19 @@ fn four_of_nine(has_groups: bool) -> Setup {
         member.group = has_groups.then_some((id + 2) / 3);
         deployment.servers.push(member);
     }
-    run(deployment, [Location::Site("C".into()), server(1), server(4)].map(Failure::Crash).into())
+    run(deployment, [Location::Site("C".into()), server(1), server(4)].map(FailureSpec::Crash).into())
 }
 
 fn reconnects() -> Vec<Setup> {
     let mut deployment = named(Preset::OneSite, "");
     (deployment.sites[0].clients, deployment.load.reads_per_second) = (500, 500);
-    vec![run(deployment, vec![Failure::Reconnect { clients: 500 }])]
+    vec![run(deployment, vec![FailureSpec::Reconnect { clients: 500 }])]
 }
 
 /// A run in which these failures begin together, and last for half a minute.
-fn run(deployment: Deployment, failures: Vec<Failure>) -> Setup {
-    let timed =
-        |what: Failure| TimedFault { after_ms: HEALTHY_MS, for_ms: (!what.is_momentary()).then_some(30_000), what };
-    Setup::Run(Box::new(Experiment { deployment, seed: 1, faults: failures.into_iter().map(timed).collect() }))
+fn run(deployment: Deployment, failures: Vec<FailureSpec>) -> Setup {
+    let timed = |what: FailureSpec| FaultSpec::new(what.clone(), HEALTHY_MS, (!what.is_momentary()).then_some(30_000));
+    Setup::Run(Box::new(ExperimentSpec::new(deployment, 1, failures.into_iter().map(timed).collect())))
 }
 
 fn named(preset: Preset, name: &str) -> Deployment {

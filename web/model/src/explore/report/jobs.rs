@@ -1,6 +1,7 @@
 //! The reports in progress, and the latest finished ones.
 
-use zebu_core::explore::{Exploration, ExploreError, Options, Progress, Report};
+use zebu_core::collections::BTreeMap;
+use zebu_core::explore::{Exploration, ExploreError, Options, Progress, Report, Task, TrialOutcome};
 use zebu_core::sim::deployment::Deployment;
 
 /// Enough to undo an edit of a comparison without computing again.
@@ -12,9 +13,23 @@ pub struct Jobs {
     pub options: Options,
     /// The latest is the last.
     jobs: Vec<Job>,
+    /// The number of jobs that were ever begun.
+    begun: u32,
+}
+
+/// Names a task that a worker executes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Ticket {
+    job: u32,
+    task: usize,
 }
 
 struct Job {
+    number: u32,
+    /// The tasks that were handed out.
+    issued: usize,
+    /// Outcomes that wait for those of earlier tasks.
+    early: BTreeMap<usize, TrialOutcome>,
     deployment: Deployment,
     options: Options,
     exploration: Result<Exploration, ExploreError>,
@@ -37,7 +52,9 @@ impl Jobs {
             let job = match self.position(deployment) {
                 Some(index) => self.jobs.remove(index),
                 None => {
-                    Job { deployment: deployment.clone(), options, exploration: Exploration::new(deployment, options) }
+                    self.begun += 1;
+                    let (deployment, exploration) = (deployment.clone(), Exploration::new(deployment, options));
+                    Job { number: self.begun, issued: 0, early: BTreeMap::new(), deployment, options, exploration }
                 }
             };
             self.jobs.push(job);
@@ -51,7 +68,31 @@ impl Jobs {
         self.jobs.retain(|job| !job.is_running());
     }
 
-    /// Executes at most this many events. Returns false if nothing was left to do.
+    /// The next run that no worker has yet.
+    pub fn next_task(&mut self, deployments: &[Deployment]) -> Option<(Ticket, Task)> {
+        let mut wanted =
+            self.jobs.iter_mut().filter(|job| job.options == self.options && deployments.contains(&job.deployment));
+        wanted.find_map(|job| {
+            let task = job.exploration.as_ref().ok()?.task(job.issued)?;
+            job.issued += 1;
+            Some((Ticket { job: job.number, task: job.issued - 1 }, task))
+        })
+    }
+
+    /// Takes the outcome of a task. That of a cancelled report is dropped.
+    pub fn record(&mut self, ticket: Ticket, outcome: TrialOutcome) {
+        let Some(Job { early, exploration: Ok(exploration), .. }) =
+            self.jobs.iter_mut().find(|job| job.number == ticket.job)
+        else {
+            return;
+        };
+        early.insert(ticket.task, outcome);
+        while let Some(next) = early.remove(&exploration.progress().done) {
+            exploration.record(next);
+        }
+    }
+
+    /// For a browser without workers: executes at most this many events. Returns false if nothing was left to do.
     pub fn advance(&mut self, deployments: &[Deployment], events: u64) -> bool {
         let mut wanted = deployments.iter().filter_map(|deployment| self.position(deployment));
         let Some(index) = wanted.find(|index| self.jobs[*index].is_running()) else { return false };

@@ -1,7 +1,7 @@
 use super::jobs::{Jobs, Status};
-use super::{lines, wording};
+use super::{cells, wording};
 use crate::texts::{Lang, Texts};
-use zebu_core::explore::{Conclusion, Scope, Stop};
+use zebu_core::explore::{Conclusion, Finding, Scope, Stop, side_by_side};
 use zebu_core::sim::deployment::{Deployment, Preset};
 
 fn small(servers: usize) -> Deployment {
@@ -42,10 +42,47 @@ fn the_same_failure_shares_a_line_and_the_worst_come_first() {
     let jobs = finished(&both);
     let Status::Done(reports) = jobs.status(&both) else { panic!("not done") };
 
-    let lines = lines::of(&Texts::load(Lang::En), &reports, Scope::Server);
-    assert_eq!(lines.iter().filter(|line| line.rows[0].is_some()).count(), 4);
-    let survived: Vec<bool> = lines.iter().map(|line| line.rows[1].unwrap().keeps_taking_writes()).collect();
-    assert_eq!(survived, [[false; 4], [true; 4]].concat());
+    let (texts, lines) = (Texts::load(Lang::En), side_by_side(&reports));
+    let crash = lines.iter().position(|line| wording::line(&texts, line.first) == "The leader crashes").unwrap();
+    assert!(lines[crash].sides.iter().all(Option::is_some));
+    assert!(
+        lines[..=crash].iter().all(|line| line.sides.iter().flatten().any(|line| line.outcomes().stop().is_some()))
+    );
+
+    let cells = cells::of(&texts, &both[1], lines[crash].sides[1].unwrap());
+    assert_eq!(Vec::from_iter(cells.iter().map(|cell| &*cell.text)), ["No: no quorum", "no end", "1", "0", "1", "–"]);
+}
+
+#[test]
+fn workers_may_finish_in_any_order() {
+    let one = [small(1)];
+    let mut jobs = Jobs::default();
+    jobs.start(&one);
+    let tasks = Vec::from_iter(std::iter::from_fn(|| jobs.next_task(&one)));
+    for (ticket, task) in tasks.into_iter().rev() {
+        jobs.record(ticket, task.run().unwrap());
+    }
+    assert_eq!(jobs.status(&one), finished(&one).status(&one));
+}
+
+#[test]
+fn every_line_and_finding_has_its_words_in_both_languages() {
+    let mut deployment = Preset::ThreeRegions.deployment();
+    (deployment.load.writes_per_second, deployment.data_mb) = (1, 100);
+    (deployment.leader, deployment.servers[0].weight) = (Some(deployment.servers[0].id), Some(2));
+    let (one, mut jobs) = ([deployment], Jobs::default());
+    (jobs.options.seeds, jobs.options.maintenance) = (1, true);
+    jobs.start(&one);
+    while jobs.advance(&one, u64::MAX) {}
+    let Status::Done(reports) = jobs.status(&one) else { panic!("not done") };
+
+    for texts in [Lang::En, Lang::Zh].map(Texts::load) {
+        let mut all = Vec::from_iter(reports[0].findings().iter().map(|finding| wording::finding(&texts, finding)));
+        for line in side_by_side(&reports) {
+            all.extend([wording::line(&texts, line.first), wording::apache(&texts, line.apache)]);
+        }
+        assert_eq!(all.iter().find(|text| text.is_empty() || text.contains("report.") || text.contains('{')), None);
+    }
 }
 
 #[test]
@@ -57,7 +94,8 @@ fn verdicts_read_as_on_the_command_line() {
     }
 
     let texts = Texts::load(Lang::En);
-    for conclusion in all {
-        assert_eq!(wording::conclusion(&texts, &conclusion), conclusion.to_string());
+    let maintenance = [0, 2].map(|stopped| Finding::Maintenance { stopped, tried: 9 });
+    for finding in all.into_iter().map(Finding::Survival).chain(maintenance) {
+        assert_eq!(wording::finding(&texts, &finding), finding.to_string());
     }
 }

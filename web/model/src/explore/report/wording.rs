@@ -1,18 +1,81 @@
 //! The sentences of a report.
 
 use crate::texts::{Key, Texts, deployments, failures};
-use zebu_core::explore::{Case, Conclusion, ExperimentError, ExploreError, RestartOrder, Stop};
+use zebu_core::explore::{
+    Apache, Conclusion, ExperimentError, ExploreError, Finding, Line, Mention, RestartOrder, Situation, Stop,
+};
 use zebu_core::sim::check::Rule;
 
-pub fn case(texts: &Texts, case: &Case) -> String {
-    let describe = |failure| failures::describe(texts, failure);
-    match case {
-        Case::Healthy => texts.t(Key::ReportCaseHealthy),
-        Case::RollingRestart(RestartOrder::LeaderFirst) => texts.t(Key::ReportCaseLeaderFirst),
-        Case::RollingRestart(RestartOrder::LeaderLast) => texts.t(Key::ReportCaseLeaderLast),
-        Case::Single(failure) => describe(failure),
-        Case::Pair([one, other]) => format!("{} + {}", describe(one), describe(other)),
-        Case::Given(_) => texts.t(Key::ReportGroupGiven),
+/// What fails in a line.
+pub fn line(texts: &Texts, line: &Line) -> String {
+    let situation = line.situation();
+    let all_names = Vec::from_iter(line.mentions().iter().map(|one| mention(texts, one)));
+
+    let (mut names, mut parts) = (&all_names[..], Vec::new());
+    for fault in situation.faults() {
+        let own = names.split_off(..fault.what.locations().len()).unwrap_or_default();
+        let what = failures::with_names(texts, &fault.what, own);
+        parts.push(match fault.for_ms.filter(|_| situation.shows_duration(&fault.what)) {
+            Some(ms) => {
+                texts.fill(Key::ReportCaseFor, &[("what", &what), ("time", &texts.duration(u64::from(ms) * 1000))])
+            }
+            None => what,
+        });
+    }
+
+    match situation {
+        Situation::Healthy => texts.t(Key::ReportCaseHealthy),
+        Situation::RollingRestart(RestartOrder::LeaderFirst) => texts.t(Key::ReportCaseLeaderFirst),
+        Situation::RollingRestart(RestartOrder::LeaderLast) => texts.t(Key::ReportCaseLeaderLast),
+        Situation::Maintenance(_) => {
+            texts.fill(Key::ReportCaseMaintenance, &[("one", &all_names[0]), ("what", &parts[1])])
+        }
+        _ => parts.join(" + "),
+    }
+}
+
+fn mention(texts: &Texts, mention: &Mention) -> String {
+    let any = match mention {
+        Mention::Any(any) => any,
+        Mention::Named(location) => return failures::location(texts, location),
+        _ => return mention.to_string(),
+    };
+    let who = texts.named(&format!("report.who.{}.{}", any.role.name(), any.article.name()));
+    let ids = Vec::from_iter(any.ids.iter().map(ToString::to_string)).join(&texts.t(Key::ReportOr));
+    match &any.site {
+        Some(site) => texts.fill(Key::ReportWhoInSite, &[("who", &who), ("name", site)]),
+        None if ids.is_empty() => who,
+        None => texts.fill(Key::ReportWhoOf, &[("who", &who), ("list", &ids)]),
+    }
+}
+
+pub fn apache(texts: &Texts, apache: Apache) -> String {
+    let named = |name| texts.named(&format!("report.apache.{name}"));
+    match apache {
+        Apache::Differs(how) => texts.fill(Key::ReportApacheDiffers, &[("how", &named(how.name()))]),
+        other => named(other.name()),
+    }
+}
+
+pub fn finding(texts: &Texts, finding: &Finding<'_>) -> String {
+    match finding {
+        Finding::Violates { rule: violated, line: cause } => {
+            texts.fill(Key::ReportViolates, &[("rule", &rule(texts, *violated)), ("case", &line(texts, cause))])
+        }
+        Finding::Maintenance { stopped: 0, .. } => texts.t(Key::ReportSurvivesMaintenance),
+        Finding::Maintenance { stopped, tried } => {
+            texts.fill(Key::ReportStopsMaintenance, &[("n", stopped), ("all", tried)])
+        }
+        Finding::Survival(survival) => conclusion(texts, survival),
+        Finding::Worst { measure, line: cause, value } => texts.fill_named(
+            &format!("report.worst.{}", measure.name()),
+            &[("case", &line(texts, cause)), ("n", value), ("time", &texts.duration(*value))],
+        ),
+        Finding::CatchUp { us, init_limit_us } => {
+            let key = if us <= init_limit_us { Key::ReportCatchUpWithin } else { Key::ReportCatchUpLater };
+            texts.fill(key, &[("time", &texts.duration(*us)), ("limit", &texts.duration(*init_limit_us))])
+        }
+        other => other.to_string(),
     }
 }
 
@@ -24,11 +87,8 @@ pub fn rule(texts: &Texts, rule: Rule) -> String {
     texts.named(&format!("check.{}", rule.name()))
 }
 
-pub fn conclusion(texts: &Texts, conclusion: &Conclusion) -> String {
+fn conclusion(texts: &Texts, conclusion: &Conclusion) -> String {
     match conclusion {
-        Conclusion::Violates { rule: violated, case: cause } => {
-            texts.fill(Key::ReportViolates, &[("rule", &rule(texts, *violated)), ("case", &case(texts, cause))])
-        }
         Conclusion::FailsWithoutFault(why) => texts.fill(Key::ReportFailsByItself, &[("why", &stop(texts, *why))]),
         Conclusion::UnstableWithoutFault => texts.t(Key::ReportUnstable),
         Conclusion::Survives(scope) => texts.named(&format!("report.survives.{}", scope.name())),
@@ -41,11 +101,9 @@ pub fn conclusion(texts: &Texts, conclusion: &Conclusion) -> String {
             texts.fill_named(&format!("report.stops.{}", scope.name()), &[("n", stopped), ("all", tried)])
         }
         Conclusion::SingleSite => texts.t(Key::ReportSingleSite),
-        Conclusion::LongestOutage { case: cause, us } => {
-            texts.fill(Key::ReportLongestOutage, &[("time", &texts.duration(*us)), ("case", &case(texts, cause))])
-        }
-        Conclusion::MostSessionsLost { case: cause, sessions } => {
-            texts.fill(Key::ReportMostSessions, &[("n", sessions), ("case", &case(texts, cause))])
+        // A report has findings in their place.
+        Conclusion::Violates { .. } | Conclusion::LongestOutage { .. } | Conclusion::MostSessionsLost { .. } => {
+            String::new()
         }
     }
 }

@@ -6,6 +6,7 @@ use web_sys::{Element, HtmlInputElement};
 use yew::prelude::*;
 use zebu_core::sim::deployment::MAX_CLIENTS;
 use zebu_core::sim::fault::MAX_DURATION_MS;
+use zebu_core::sim::timed_fault::MAX_LOSS_PERCENT;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::texts::{Key, Texts};
 
@@ -31,6 +32,7 @@ const HOUR_MS: u32 = 3_600_000;
 
 pub(super) const SYNC: NumberField = NumberField::new("sync", 1, (1, MAX_DURATION_MS), Empty::Number(300));
 pub(super) const DELAY: NumberField = NumberField::new("delay", 1, (1, MAX_DURATION_MS), Empty::Number(200));
+pub(super) const LOSS: NumberField = NumberField::new("loss", 1, (1, MAX_LOSS_PERCENT), Empty::Number(5));
 pub(super) const DOWN: NumberField = NumberField::new("down", 1000, (10, MAX_DURATION_MS), Empty::Number(2000));
 pub(super) const UP: NumberField = NumberField { name: "up", ..DOWN };
 pub(super) const CLIENTS: NumberField = NumberField::new("clients", 1, (1, MAX_CLIENTS), Empty::Number(300));

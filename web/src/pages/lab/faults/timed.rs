@@ -6,7 +6,7 @@ use crate::widgets::context::Lab;
 use crate::widgets::{Button, Dispatch};
 use yew::prelude::*;
 use zebu_core::sim::deployment::Location;
-use zebu_core::sim::timed_fault::{FaultCommand, ScheduledFault};
+use zebu_core::sim::timed_fault::{FaultChange, ScheduledFault};
 use zebu_lab_model::action::{Action, Panel, Target, TimeAction};
 use zebu_lab_model::route::Route;
 use zebu_lab_model::state::State;
@@ -41,7 +41,7 @@ pub fn panel(state: &State, send: &Dispatch) -> Html {
 pub fn menu(state: &State, target: Target) -> Html {
     let Some(subject) = subject(state, target).filter(|_| state.takes_timed_faults()) else { return html! {} };
     let own =
-        scheduled(state, &|fault| matches!(&subject, Subject::Location(at) if fault.what.locations().contains(at)));
+        scheduled(state, &|fault| matches!(&subject, Subject::Location(at) if fault.failure.locations().contains(at)));
     let form = html! { <TimedFaultForm subjects={vec![subject]} locations={locations(state)}/> };
 
     html! {
@@ -119,7 +119,7 @@ fn row(state: &State, index: usize, fault: &ScheduledFault) -> Html {
     let (texts, has_begun) = (&state.texts, fault.begins <= state.view.at);
     let [begins, ends] = [fault.begins, fault.ends.unwrap_or(fault.begins)].map(|at| texts.duration(at.0));
     let key = match fault.ends {
-        _ if fault.what.is_momentary() => Key::TimedAt,
+        _ if fault.failure.is_momentary() => Key::TimedAt,
         Some(_) => Key::TimedFromTo,
         None => Key::TimedFrom,
     };
@@ -127,11 +127,11 @@ fn row(state: &State, index: usize, fault: &ScheduledFault) -> Html {
     html! {
         <li class={classes!(has_begun.then_some("has-begun"))}>
             <p>
-                { failures::describe(texts, &fault.what) }
+                { failures::describe(texts, &fault.failure) }
                 <span class="quiet small">{ texts.fill(key, &[("begins", &begins), ("ends", &ends)]) }</span>
             </p>
             <Button class="small" label={texts.t(if has_begun { Key::TimedEnd } else { Key::TimedCancel })}
-                action={Action::Fault(FaultCommand::EndFault(index))}/>
+                action={Action::Fault(FaultChange::EndFault(index))}/>
         </li>
     }
 }

@@ -1,16 +1,16 @@
 //! The form that adds a fault with a size, a duration and a beginning.
 
-use super::number_field::{AFTER, CLIENTS, DELAY, DOWN, DURATION, NumberField, SYNC, UP};
+use super::number_field::{AFTER, CLIENTS, DELAY, DOWN, DURATION, LOSS, NumberField, SYNC, UP};
 use crate::widgets::context::{Lab, use_lab};
 use crate::widgets::forms::value_at;
 use yew::prelude::*;
 use zebu_core::sim::command::ClientId;
 use zebu_core::sim::deployment::Location;
-use zebu_core::sim::timed_fault::{Failure, FaultCommand, TimedFault};
+use zebu_core::sim::timed_fault::{FailureSpec, FaultChange, FaultSpec};
 use zebu_lab_model::action::Action;
 use zebu_lab_model::texts::{Key, Texts, capital, failures};
 
-/// The name of a kind of [`Failure`], and the fields of its numbers.
+/// The name of a kind of [`FailureSpec`], and the fields of its numbers.
 type Kind = (&'static str, &'static [NumberField]);
 
 const OF_LOCATION: &[Kind] = &[
@@ -20,7 +20,10 @@ const OF_LOCATION: &[Kind] = &[
     ("cut-off", &[]),
     ("cut-incoming", &[]),
     ("slow-disk", &[SYNC]),
+    ("full-disk", &[]),
+    ("lost-disk", &[]),
     ("slow-network", &[DELAY]),
+    ("lossy-network", &[LOSS]),
 ];
 const OF_LINK: &[Kind] =
     &[("cut-link", &[]), ("slow-link", &[DELAY]), ("flapping-link", &[DOWN, UP]), ("reset-link", &[])];
@@ -60,14 +63,14 @@ impl Subject {
         locations.iter().filter(|other| *other != own && is_site(other) == is_site(own)).cloned().collect()
     }
 
-    fn failure(&self, name: &str, other_end: Option<&Location>, numbers: &[u32]) -> Option<Failure> {
+    fn failure(&self, name: &str, other_end: Option<&Location>, numbers: &[u32]) -> Option<FailureSpec> {
         let locations = match self {
             Subject::Location(own) => [own].into_iter().chain(other_end).cloned().collect(),
             Subject::Link(ends) => ends.to_vec(),
-            Subject::Client(id) => return Some(Failure::PauseClient(*id)),
+            Subject::Client(id) => return Some(FailureSpec::PauseClient(*id)),
             Subject::Load => Vec::new(),
         };
-        Failure::from_parts(name, &locations, numbers)
+        FailureSpec::from_parts(name, &locations, numbers)
     }
 }
 
@@ -106,7 +109,7 @@ pub(super) fn TimedFaultForm(Props { subjects, locations }: &Props) -> Html {
         let numbers: Vec<u32> = sizes.iter().filter_map(|field| field.read(&event)).collect();
         let what = failure(&numbers).expect("each kind has the fields of its numbers");
         let (after_ms, for_ms) = (AFTER.read(&event).unwrap_or(0), DURATION.read(&event));
-        send.emit(Action::Fault(FaultCommand::Inject(TimedFault { what, after_ms, for_ms })));
+        send.emit(Action::Fault(FaultChange::Inject(FaultSpec::new(what, after_ms, for_ms))));
     });
 
     html! {

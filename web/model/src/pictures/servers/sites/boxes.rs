@@ -11,7 +11,7 @@ use crate::pictures::servers::site_plan::{NAME, ROW};
 use crate::texts::Key;
 use zebu_core::sim::deployment::{Deployment, Location};
 use zebu_core::sim::load::{Obstacle, SiteClients};
-use zebu_core::sim::timed_fault::Failure;
+use zebu_core::sim::timed_fault::FailureSpec;
 use zebu_core::sim::view::DisplayState;
 
 /// With more clients in a site, a dot stands for several.
@@ -93,7 +93,7 @@ impl Canvas<'_> {
 
     /// The key of the text for what has happened to the whole site.
     fn trouble(&self, deployment: &Deployment, index: usize) -> Option<Key> {
-        let outage = Failure::PowerOff(Location::Site(deployment.sites[index].name.clone()));
+        let outage = FailureSpec::PowerOff(Location::Site(deployment.sites[index].name.clone()));
         if self.failures().any(|failure| *failure == outage) {
             return Some(Key::SiteNoPower);
         }

@@ -9,7 +9,7 @@ use crate::texts::{Key, Texts};
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Deployment, Location};
 use zebu_core::sim::load::Route;
-use zebu_core::sim::timed_fault::Failure;
+use zebu_core::sim::timed_fault::FailureSpec;
 
 impl Canvas<'_> {
     /// A line below each two sites of a row.
@@ -68,7 +68,8 @@ impl Canvas<'_> {
         let is_cut = |other| other == index || self.links_between(index, other).iter().all(|link| link.is_cut);
 
         // Of two sites, each is cut off from the other. Only the fault tells which one is meant.
-        let is_meant = count > 2 || self.failures().any(|failure| matches!(failure, Failure::CutOff(of) if *of == own));
+        let is_meant =
+            count > 2 || self.failures().any(|failure| matches!(failure, FailureSpec::CutOff(of) if *of == own));
         is_meant && (0..count).all(is_cut)
     }
 
@@ -86,9 +87,9 @@ impl Canvas<'_> {
     }
 
     /// The timed faults that have begun.
-    pub(super) fn failures(&self) -> impl Iterator<Item = &Failure> {
+    pub(super) fn failures(&self) -> impl Iterator<Item = &FailureSpec> {
         let faults = self.scene.world.simulation().into_iter().flat_map(|world| world.timed_faults());
-        faults.filter(|fault| fault.begins <= self.scene.view.at).map(|fault| &fault.what)
+        faults.filter(|fault| fault.begins <= self.scene.view.at).map(|fault| &fault.failure)
     }
 
     fn is_impaired(&self, a: usize, b: usize) -> bool {

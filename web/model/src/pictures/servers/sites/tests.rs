@@ -4,7 +4,7 @@ use crate::pictures::Scene;
 use crate::pictures::servers::Stage;
 use crate::state::State;
 use crate::texts::Lang;
-use zebu_core::explore::Experiment;
+use zebu_core::explore::ExperimentSpec;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{DeployedServer, Deployment, Preset, Site};
 use zebu_core::time::Instant;
@@ -12,7 +12,7 @@ use zebu_scenario_file::experiment;
 
 /// A second after `faults` have begun.
 fn run(deployment: Deployment, faults: &[&str]) -> State {
-    let link = experiment::link(&Experiment { deployment, seed: 1, faults: Vec::new() });
+    let link = experiment::link(&ExperimentSpec::new(deployment, 1, Vec::new()));
     let mut state =
         State::after(Action::Route(faults.iter().fold(link, |link, fault| format!("{link}&{fault},after:3000"))));
 

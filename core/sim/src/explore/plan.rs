@@ -1,0 +1,155 @@
+//! The list of runs that a report needs.
+
+use super::options::Options;
+use super::role::{self, Mention};
+use super::situation::{RESTART_MS, RestartOrder, Situation};
+use crate::sim::deployment::{Deployment, Location};
+use crate::sim::timed_fault::{FailureSpec, FaultSpec};
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use zebu_protocol::collections::BTreeSet;
+use zebu_protocol::config::Ensemble;
+use zebu_protocol::id::ServerId;
+
+/// One run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct PlannedRun {
+    pub situation: Arc<Situation>,
+    pub leader: ServerId,
+    pub seed: u64,
+}
+
+/// The runs of one situation, with each of `leaders` equally often.
+pub(super) fn runs(situation: Situation, leaders: &[ServerId], options: Options) -> Vec<PlannedRun> {
+    let (situation, count) = (Arc::new(situation), (options.seeds as usize).next_multiple_of(leaders.len()));
+    let run = |(seed, leader): (u64, &ServerId)| PlannedRun { situation: situation.clone(), leader: *leader, seed };
+    (1..).zip(leaders.iter().cycle().take(count)).map(run).collect()
+}
+
+/// The runs of all situations. The healthy ones come first.
+pub(super) fn all(
+    deployment: &Deployment,
+    ensemble: &Ensemble,
+    leaders: &[ServerId],
+    options: Options,
+) -> Vec<PlannedRun> {
+    let lasting = [of_servers, of_sites, of_links].map(|list| list(deployment, options)).concat();
+    let lasting = Vec::from_iter(lasting.into_iter().map(FaultSpec::from));
+    let singles = [lasting.clone(), other_faults_of_servers(ensemble, options)].concat();
+
+    let mut situations = Vec::from([Situation::Healthy]);
+    situations.extend(singles.iter().cloned().map(Situation::Single));
+    situations.extend([RestartOrder::LeaderFirst, RestartOrder::LeaderLast].map(Situation::RollingRestart));
+    if options.pairs {
+        let distinct = pairs(&lasting).filter(|[a, b]| a.what.locations() != b.what.locations());
+        situations.extend(distinct.map(|[a, b]| Situation::Pair([a.clone(), b.clone()])));
+    }
+
+    let mut all = Vec::from_iter(situations.into_iter().flat_map(|situation| runs(situation, leaders, options)));
+    if options.maintenance {
+        all.extend(in_maintenance(deployment, leaders, &singles, options));
+    }
+    all
+}
+
+/// Of the pairs that differ only in equal servers, the first one stands for all.
+fn in_maintenance(
+    deployment: &Deployment,
+    leaders: &[ServerId],
+    singles: &[FaultSpec],
+    options: Options,
+) -> Vec<PlannedRun> {
+    let mut seen: BTreeSet<(&str, Vec<Mention>)> = BTreeSet::new();
+    let mut all = Vec::new();
+    for leader in leaders {
+        // A stopped leader is a stopped follower under the next leader, unless the first leader is given.
+        let ids = deployment.servers.iter().map(|server| server.id).filter(|id| id != leader || leaders.len() == 1);
+        for stopped in ids.map(Location::Server) {
+            let is_of_another = |fault: &&FaultSpec| matches!(fault.what.locations(), [other @ Location::Server(_)] if *other != stopped);
+            for fault in singles.iter().filter(is_of_another) {
+                let situation = Situation::Maintenance([FailureSpec::Crash(stopped.clone()).into(), fault.clone()]);
+                let mut mentions = role::mentions(deployment, *leader, situation.locations());
+                mentions.extend(role::mentions(deployment, *leader, [&Location::Server(*leader)].into_iter()));
+
+                if seen.insert((fault.what.name_and_numbers().0, mentions)) {
+                    all.extend(runs(situation, &[*leader], options));
+                }
+            }
+        }
+    }
+    all
+}
+
+/// They are left out of the list of all pairs, which is long enough.
+fn other_faults_of_servers(ensemble: &Ensemble, options: Options) -> Vec<FaultSpec> {
+    let mut faults = Vec::new();
+    for (id, _) in ensemble.members() {
+        let of = Location::Server(id);
+        faults.push(FaultSpec::new(FailureSpec::Pause(of.clone()), 0, Some(options.pause_ms)));
+        faults.push(FailureSpec::FullDisk(of.clone()).into());
+        // A server that is a quorum by itself would take writes again, but without the old data.
+        if !ensemble.has_quorum(&BTreeSet::from_iter([id])) {
+            faults.push(FaultSpec::new(FailureSpec::LostDisk(of.clone()), 0, Some(RESTART_MS)));
+        }
+        if ensemble.members().count() > 1 {
+            faults.push(FailureSpec::LossyNetwork { of, percent: options.loss_percent }.into());
+        }
+    }
+    faults
+}
+
+fn of_servers(deployment: &Deployment, options: Options) -> Vec<FailureSpec> {
+    let mut failures = Vec::new();
+    for of in deployment.servers.iter().map(|server| Location::Server(server.id)) {
+        failures.push(FailureSpec::Crash(of.clone()));
+        failures.push(FailureSpec::PowerOff(of.clone()));
+        failures.push(FailureSpec::SlowDisk { of: of.clone(), delay_ms: options.slow_disk_ms });
+        failures.push(FailureSpec::SlowNetwork { of, delay_ms: options.slow_network_ms });
+    }
+    failures
+}
+
+fn of_sites(deployment: &Deployment, options: Options) -> Vec<FailureSpec> {
+    let mut failures = Vec::new();
+    for (of, has_servers) in separate_sites(deployment) {
+        if has_servers {
+            failures.push(FailureSpec::Crash(of.clone()));
+        }
+        failures.push(FailureSpec::CutOff(of.clone()));
+        failures.push(FailureSpec::SlowNetwork { of, delay_ms: options.slow_network_ms });
+    }
+    failures
+}
+
+/// Two observers don't talk to each other, nor do two sites that only have clients.
+fn of_links(deployment: &Deployment, options: Options) -> Vec<FailureSpec> {
+    let sites = separate_sites(deployment);
+    let servers: Vec<_> = deployment.servers.iter().map(|one| (Location::Server(one.id), !one.observer)).collect();
+
+    let mut failures = Vec::new();
+    for [(a, is_a_called), (b, is_b_called)] in pairs(&sites).chain(pairs(&servers)) {
+        if *is_a_called || *is_b_called {
+            let between = [a.clone(), b.clone()];
+            failures.push(FailureSpec::ResetLink(between.clone()));
+            failures.push(FailureSpec::CutLink(between.clone()));
+            failures.push(FailureSpec::SlowLink { between, delay_ms: options.slow_network_ms });
+        }
+    }
+    failures
+}
+
+/// The sites that aren't empty, and whether each has servers. The loss of the only site needs no simulation.
+fn separate_sites(deployment: &Deployment) -> Vec<(Location, bool)> {
+    let mut sites = Vec::new();
+    for site in &deployment.sites {
+        let has_servers = deployment.servers_in(&site.name).next().is_some();
+        if has_servers || site.clients > 0 {
+            sites.push((Location::Site(site.name.clone()), has_servers));
+        }
+    }
+    if sites.len() > 1 { sites } else { Vec::new() }
+}
+
+fn pairs<T>(items: &[T]) -> impl Iterator<Item = [&T; 2]> {
+    items.iter().enumerate().flat_map(|(index, a)| items[index + 1..].iter().map(move |b| [a, b]))
+}

@@ -1,0 +1,102 @@
+//! What each application of a deployment has felt: waits, lost connections, expired sessions and lost locks.
+
+use core::time::Duration;
+use serde::{Deserialize, Serialize};
+use zebu_protocol::time::Instant;
+
+/// What the clients of one site have experienced.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SiteOutcome {
+    /// The longest wait of a client for a confirmed write, microseconds. It is `None` if one still waits in the end.
+    pub write_wait_us: Option<u64>,
+    /// The same for a read.
+    pub read_wait_us: Option<u64>,
+    /// The clients that have lost a connection.
+    pub disconnected: u32,
+    /// Their sessions that the ensemble has expired.
+    pub sessions_lost: u32,
+    /// The clients that would have given up their locks with Curator: their session has expired, or they had no
+    /// connection for a session timeout.
+    pub locks_lost: u32,
+}
+
+/// What one client has experienced.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Experience {
+    pub site: usize,
+    pub writes: Wait,
+    pub reads: Wait,
+    pub sessions_lost: u32,
+    was_disconnected: bool,
+    /// Since when it has no connection, unless it has given up its locks already.
+    in_doubt_since: Option<Instant>,
+    has_lost_locks: bool,
+}
+
+/// From when a request was due until one of its kind was answered.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Wait {
+    since: Option<Instant>,
+    longest: Duration,
+}
+
+impl Wait {
+    pub fn begin(&mut self, now: Instant) {
+        self.since.get_or_insert(now);
+    }
+
+    pub fn end(&mut self, now: Instant) {
+        self.longest = self.longest.max(self.since.take().map_or(Duration::ZERO, |since| now.since(since)));
+    }
+
+    pub fn is_open(&self) -> bool {
+        self.since.is_some()
+    }
+
+    fn longest_us(&self, hopeless_before: Instant) -> Option<u64> {
+        self.since.is_none_or(|since| since >= hopeless_before).then_some(self.longest.as_micros() as u64)
+    }
+}
+
+impl Experience {
+    pub fn in_site(site: usize) -> Experience {
+        Experience { site, ..Experience::default() }
+    }
+
+    pub fn on_disconnected(&mut self, now: Instant) {
+        self.was_disconnected = true;
+        self.in_doubt_since.get_or_insert(now);
+    }
+
+    /// Returns whether Curator reports `LOST` now.
+    pub fn on_time(&mut self, now: Instant, session_timeout: Duration) -> bool {
+        self.in_doubt_since.is_some_and(|since| now.since(since) > session_timeout) && self.on_expired()
+    }
+
+    /// Returns whether Curator reports `LOST` now.
+    pub fn on_expired(&mut self) -> bool {
+        self.has_lost_locks = true;
+        self.in_doubt_since.take().is_some()
+    }
+
+    pub fn on_connected(&mut self) {
+        self.in_doubt_since = None;
+    }
+}
+
+impl SiteOutcome {
+    /// That of a site without clients.
+    pub(crate) const UNHARMED: SiteOutcome =
+        SiteOutcome { write_wait_us: Some(0), read_wait_us: Some(0), disconnected: 0, sessions_lost: 0, locks_lost: 0 };
+
+    /// A wait that began before `hopeless_before` counts as endless.
+    pub(super) fn add(&mut self, client: &Experience, hopeless_before: Instant) {
+        let longer = |known: Option<u64>, wait: Wait| Some(known?.max(wait.longest_us(hopeless_before)?));
+        self.write_wait_us = longer(self.write_wait_us, client.writes);
+        self.read_wait_us = longer(self.read_wait_us, client.reads);
+        self.disconnected += u32::from(client.was_disconnected);
+        self.sessions_lost += client.sessions_lost;
+        self.locks_lost += u32::from(client.has_lost_locks);
+    }
+}

@@ -1,0 +1,94 @@
+//! The figures of one line of a report, as the cells of a table.
+
+use super::wording;
+use crate::texts::{Key, Texts};
+use zebu_core::explore::{Figure, Line, Measure};
+use zebu_core::sim::deployment::Deployment;
+
+/// The columns after the one that says whether writes go on.
+pub const MEASURES: [Measure; 6] = [
+    Measure::Outage,
+    Measure::WriteWait,
+    Measure::Disconnected,
+    Measure::SessionsLost,
+    Measure::LocksLost,
+    Measure::Latency,
+];
+
+pub struct Cell {
+    pub column: &'static str,
+    /// The number of columns that it covers.
+    pub width: usize,
+    pub tone: &'static str,
+    pub text: String,
+    /// The same by site, and for reads.
+    pub details: Vec<String>,
+    /// The run that it is from.
+    pub run: Option<usize>,
+}
+
+/// If writes stop, the reason takes the place of the time without writes.
+pub fn of(texts: &Texts, deployment: &Deployment, line: &Line) -> Vec<Cell> {
+    let verdict = verdict(texts, line);
+    let figures = MEASURES[verdict.width - 1..].iter().map(|measure| figure(texts, deployment, line, *measure));
+    [verdict].into_iter().chain(figures).collect()
+}
+
+/// For a deployment that has no such server or site.
+pub fn not_tried(texts: &Texts) -> Cell {
+    let text = texts.t(Key::ReportNotTried);
+    Cell { column: "writes", width: MEASURES.len() + 1, tone: "none", text, details: Vec::new(), run: None }
+}
+
+fn verdict(texts: &Texts, line: &Line) -> Cell {
+    let outcomes = line.outcomes();
+    let (tone, text) = match (outcomes.violation(), outcomes.stop()) {
+        (Some(rule), _) => ("bad", texts.fill(Key::BarViolated, &[("rule", &wording::rule(texts, rule))])),
+        (None, Some(stop)) => ("bad", texts.fill(Key::ReportNo, &[("why", &wording::stop(texts, stop))])),
+        (None, None) => ("good", texts.t(Key::ReportYes)),
+    };
+    let catch_up = Some(outcomes.figure(Measure::CatchUp).worst).filter(|us| *us > 0 && outcomes.stop().is_none());
+    let details = catch_up.map(|us| texts.fill(Key::ReportCatchUp, &[("time", &shown(texts, Measure::CatchUp, us))]));
+
+    let width = 1 + usize::from(outcomes.stop().is_some());
+    Cell { column: "writes", width, tone, text, details: Vec::from_iter(details), run: Some(outcomes.worst_run()) }
+}
+
+fn figure(texts: &Texts, deployment: &Deployment, line: &Line, measure: Measure) -> Cell {
+    let Figure { worst, worst_run, .. } = line.outcomes().figure(measure);
+    let mut details = by_site(texts, deployment, line, measure);
+    if measure == Measure::WriteWait && deployment.load.reads_per_second > 0 {
+        let reads = shown(texts, measure, line.outcomes().figure(Measure::ReadWait).worst);
+        details.push(texts.fill(Key::ReportReads, &[("time", &reads)]));
+        details.extend(by_site(texts, deployment, line, Measure::ReadWait));
+    }
+
+    let tone = match worst {
+        0 => "none",
+        Figure::ENDLESS if measure == Measure::Latency => "none",
+        Figure::ENDLESS => "bad",
+        _ => "plain",
+    };
+    Cell { column: measure.name(), width: 1, tone, text: shown(texts, measure, worst), details, run: Some(worst_run) }
+}
+
+/// The sites whose clients are affected. A wait counts from a second on.
+fn by_site(texts: &Texts, deployment: &Deployment, line: &Line, measure: Measure) -> Vec<String> {
+    if deployment.sites.len() == 1 || matches!(measure, Measure::Outage | Measure::Latency) {
+        return Vec::new();
+    }
+    let least = if measure.is_time() { 1_000_000 } else { 1 };
+    let sites = deployment.sites.iter().enumerate();
+    let values = sites.map(|(index, site)| (site, line.outcomes().figure_in(measure, index).worst));
+    let affected = values.filter(|(_, value)| *value >= least);
+    affected.map(|(site, value)| format!("{}: {}", site.name, shown(texts, measure, value))).collect()
+}
+
+fn shown(texts: &Texts, measure: Measure, value: u64) -> String {
+    match value {
+        Figure::ENDLESS if measure == Measure::Latency => "–".into(),
+        Figure::ENDLESS => texts.t(Key::ReportEndless),
+        1.. if measure.is_time() => texts.duration(value),
+        _ => value.to_string(),
+    }
+}
