@@ -7,6 +7,7 @@ import asyncio
 import contextlib
 import itertools
 import math
+import shutil
 import signal
 import time
 from collections.abc import Iterator
@@ -43,9 +44,42 @@ async def power_off(testbed: Testbed, location: Json, duration: float) -> None:
 async def pause(testbed: Testbed, location: Json, duration: float) -> None:
     for host in testbed.hosts_at(location):
         host.process.send_signal(signal.SIGSTOP)
+        host.is_paused = True
     await asyncio.sleep(duration)
     for host in testbed.hosts_at(location):
         host.process.send_signal(signal.SIGCONT)
+        host.is_paused = False
+
+
+async def full_disk(testbed: Testbed, location: Json, duration: float) -> None:
+    assert math.isinf(duration), "the disk stays full"
+    for host in testbed.hosts_at(location):
+        host.set_sync_time(-1)
+        host.is_full = True
+
+
+async def lost_disk(testbed: Testbed, location: Json, duration: float) -> None:
+    hosts, testbed.catch_up = testbed.hosts_at(location), math.inf
+    for host in hosts:
+        host.kill()
+        shutil.rmtree(host.data())
+    await asyncio.sleep(duration)
+
+    started = time.monotonic()
+    for host in hosts:
+        host.start()
+    for host in hosts:
+        while not await asyncio.to_thread(host.mode):
+            await asyncio.sleep(0.1)
+    testbed.catch_up = time.monotonic() - started
+
+
+async def lossy_network(testbed: Testbed, details: Json, duration: float) -> None:
+    servers = {host.host for host in testbed.hosts}
+    links = {link for link in both_ways(links_into(testbed, details["of"])) if set(link) <= servers}
+    testbed.relay.losses |= dict.fromkeys(links, details["percent"] / 100)
+    await asyncio.sleep(duration)
+    testbed.relay.losses |= dict.fromkeys(links, 0)
 
 
 async def slow_disk(testbed: Testbed, details: Json, duration: float) -> None:
@@ -120,6 +154,9 @@ KINDS = {
     "power-off": power_off,
     "pause": pause,
     "slow-disk": slow_disk,
+    "full-disk": full_disk,
+    "lost-disk": lost_disk,
+    "lossy-network": lossy_network,
     "cut-off": cut_off,
     "cut-incoming": cut_incoming,
     "cut-link": cut_link,

@@ -20,6 +20,11 @@ class Pair:
     def tick(self) -> float:
         return self.deployment["timeouts"]["tick_ms"] / 1000
 
+    @property
+    def transfer(self) -> float:
+        """The seconds that all data takes on a link."""
+        return self.deployment.get("data_mb", 0) * 8 / self.deployment.get("bandwidth_mbit", 1)
+
 
 def deployment(name: str, leader: int, sites: dict[str, list[int]], tick_ms: int = 1000) -> Json:
     servers = [{"id": one, "host": f"zk{one}", "site": site} for site, ids in sites.items() for one in ids]
@@ -76,6 +81,14 @@ REGIONS = with_members(
     with_round_trips(deployment("Regions", 1, {"A": [1, 2], "B": [3, 4], "C": [5, 6]}), AB=80, AC=150, BC=200),
     observer=[False, True] * 3,
 )
+SHORT_SESSIONS = deployment("Short sessions", 3, {"A": [1, 2, 3]}, tick_ms=2000) | {
+    "load": {"writes_per_second": 10, "session_ms": 6000}
+}
+MUCH_DATA = deployment("Much data", 3, {"A": [1, 2, 3]}) | {"data_mb": 10, "bandwidth_mbit": 4}
+READ_ONLY = with_members(deployment("Read-only", 3, {"A": [1, 2, 3], "B": [4]}), observer=[False] * 3 + [True]) | {
+    "read_only": True,
+    "load": {"writes_per_second": 10, "reads_per_second": 10, "session_ms": 9000},
+}
 FLAPPING = {"between": link(1, 2), "down_ms": 2000, "up_ms": 3000}
 
 PAIRS = [
@@ -85,6 +98,7 @@ PAIRS = [
     Pair(TWO, "The link is cut for 8 s", fault("cut-link", link(1, 2), for_ms=8000)),
     Pair(TWO, "The link flaps: 2 s down, 3 s up", fault("flapping-link", FLAPPING)),
     Pair(THREE, "The leader crashes", fault("crash", at(3))),
+    Pair(THREE, "A follower crashes", fault("crash", at(1))),
     Pair(THREE, "The leader loses power", fault("power-off", at(3))),
     Pair(THREE, "The leader loses power for 2 s", fault("power-off", at(3), for_ms=2000)),
     Pair(THREE, "A follower loses power", fault("power-off", at(1))),
@@ -94,6 +108,22 @@ PAIRS = [
     Pair(THREE, "One link of the leader is cut", fault("cut-link", link(2, 3))),
     Pair(THREE, "The leader's messages take 3 s longer", slow("network", 3, 3000)),
     Pair(THREE, "All syncs take 7 s longer", slow("disk", "A", 7000)),
+    Pair(THREE, "The leader's syncs take 60 s longer", slow("disk", 3, 60_000)),
+    Pair(THREE, "A follower's syncs take 1 s longer", slow("disk", 1, 1000)),
+    Pair(THREE, "The leader's disk is full", fault("full-disk", at(3))),
+    Pair(THREE, "Two disks are full", fault("full-disk", at(1)) + fault("full-disk", at(2))),
+    Pair(THREE, "The leader loses its disk", fault("lost-disk", at(3), for_ms=2000)),
+    Pair(THREE, "The leader's links lose 5 % of packets", fault("lossy-network", {"of": at(3), "percent": 5})),
+    Pair(
+        THREE,
+        "A follower is cut off for 20 s, then the leader crashes",
+        fault("cut-off", at(1), for_ms=20_000) + fault("crash", at(3), after_ms=25_000),
+    ),
+    Pair(SHORT_SESSIONS, "The leader pauses for 8 s", fault("pause", at(3), for_ms=8000)),
+    Pair(SHORT_SESSIONS, "The leader loses power", fault("power-off", at(3))),
+    Pair(SHORT_SESSIONS, "One link of the leader is cut", fault("cut-link", link(2, 3))),
+    Pair(MUCH_DATA, "A follower loses its disk", fault("lost-disk", at(1), for_ms=2000)),
+    Pair(READ_ONLY, "The observer's site is cut off", fault("cut-off", at("B"))),
     Pair(LONG_TICKS, "The leader pauses for 8 s", fault("pause", at(1), for_ms=8000)),
     Pair(LONG_TICKS, "The leader is cut off for 7 s", fault("cut-off", at(1), for_ms=7000)),
     Pair(LONG_TICKS, "The leader is cut off for 4 s", fault("cut-off", at(1), for_ms=4000)),
@@ -104,6 +134,11 @@ PAIRS = [
     Pair(WEIGHTS, "The heavy server is cut off", fault("cut-off", at(11))),
     Pair(GROUPS, "Site A loses power", fault("power-off", at("A"))),
     Pair(GROUPS, "Sites B and C crash", fault("crash", at("B")) + fault("crash", at("C"))),
+    Pair(
+        TWO_SITES,
+        "One is stopped, then the leader loses power",
+        fault("crash", at(1)) + fault("power-off", at(5), after_ms=5000),
+    ),
     Pair(TWO_SITES, "Site A loses power", fault("power-off", at("A"))),
     Pair(TWO_SITES, "Site B is cut off", fault("cut-off", at("B"))),
     Pair(TWO_SITES, "The link takes 200 ms longer", fault("slow-link", {"between": link("A", "B"), "delay_ms": 200})),

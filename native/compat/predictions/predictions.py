@@ -4,96 +4,98 @@ The environment variable ZEBU names the program, and ZEBU_TEST_DIR the folder fo
 """
 
 import argparse
-import dataclasses
 import json
+import math
 import os
 import pathlib
 import sys
 import tempfile
-from concurrent.futures import Future, ProcessPoolExecutor
-from statistics import median
+from concurrent.futures import ProcessPoolExecutor
 
 sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / folder) for folder in ("compat/faults", "tests/kazoo")]
 
+from figures import COUNTS, Figures, cell, differences, values
 from hosts import run
-from measurement import Measurement, measure
-from pairs import PAIRS, Pair
+from measurement import measure
+from pairs import PAIRS, Json, Pair
 
 SEEDS = 9
-TOLERANCE = 0.2
+HEADING = """\
+| Deployment | Failure | Without writes, s | Longest wait, s | Disconnected / expired / locks lost | Differs in |
+|---|---|---|---|---|---|"""
+
+# The runs of a pair, or why they have failed.
+Runs = list[Figures] | BaseException
 
 
-@dataclasses.dataclass
-class Comparison:
-    pair: Pair
-    # The outage of each run in seconds, or None if writes have stopped.
-    predicted: list[float | None]
-    measured: list[float | None]
-
-    def meets_target(self) -> bool:
-        runs = self.predicted + self.measured
-        if None in runs:
-            return set(runs) == {None}
-        return self._is_close(median(self.predicted), median(self.measured))
-
-    def passes(self) -> bool:
-        """Some failures have two very different outcomes. Then the medians of a few runs can differ by chance."""
-        if None in self.predicted + self.measured:
-            return self.meets_target()
-        return self.meets_target() or any(self._is_close(one, median(self.measured)) for one in self.predicted)
-
-    def row(self) -> str:
-        verdict = "yes" if self.meets_target() else "no" if self.passes() else "FAILED"
-        cells = [self.pair.deployment["name"], self.pair.failure, cell(self.predicted), cell(self.measured), verdict]
-        return f"| {' | '.join(cells)} |"
-
-    def _is_close(self, predicted: float, measured: float) -> bool:
-        return abs(predicted - measured) <= max(TOLERANCE * measured, self.pair.tick)
-
-
-def cell(outages: list[float | None]) -> str:
-    if stops := outages.count(None):
-        return "stops" if stops == len(outages) else f"stops in {stops} of {len(outages)} runs"
-    return f"{median(outages):.1f} ({min(outages):.1f}–{max(outages):.1f})"
-
-
-def predict(pair: Pair, folder: pathlib.Path) -> list[float | None]:
+def predict(pair: Pair, folder: pathlib.Path) -> list[Figures]:
     file = folder / f"{pair.deployment['name']}.json"
     file.write_text(json.dumps(pair.deployment))
     output = run(os.environ["ZEBU"], "explore", file, "--fault", json.dumps(pair.faults), "--seeds", SEEDS, "--json")
-
-    runs = json.loads(output)["reports"][0]["rows"][-1]["runs"]
-    return [one["outage_us"] / 1e6 if one["keeps_taking_writes"] else None for one in runs]
+    return [figures_of(one) for one in json.loads(output)["reports"][0]["rows"][-1]["runs"]]
 
 
-def measure_all(pairs: list[Pair], runs: int, jobs: int, folder: pathlib.Path) -> list[list[Future[Measurement]]]:
+def figures_of(simulated: Json) -> Figures:
+    def seconds(microseconds: int | None) -> float:
+        return math.inf if microseconds is None else microseconds / 1e6
+
+    sites = simulated["sites"]
+    return Figures(
+        outage=seconds(simulated["outage_us"]),
+        wait=max(seconds(site["write_wait_us"]) for site in sites),
+        read_wait=max(seconds(site["read_wait_us"]) for site in sites),
+        disconnected=sum(site["disconnected"] for site in sites),
+        lost_locks=sum(site["locks_lost"] for site in sites),
+        expired=simulated["sessions_lost"],
+        catch_up=seconds(simulated.get("catch_up_us", 0)),
+    )
+
+
+def measure_all(pairs: list[Pair], options: argparse.Namespace, folder: pathlib.Path) -> list[Runs]:
     library = folder / "sync_time.so"
     run("cc", "-shared", "-fPIC", pathlib.Path(__file__).with_name("sync_time.c"), "-o", library)
 
-    with ProcessPoolExecutor(jobs, max_tasks_per_child=1) as pool:
-        return [
-            [pool.submit(measure, pair, turn / runs, folder / pair.name / str(turn), library) for turn in range(runs)]
+    with ProcessPoolExecutor(options.jobs, max_tasks_per_child=1) as pool:
+        futures = [
+            [
+                pool.submit(measure, pair, turn / options.runs, folder / pair.name / str(turn), library, options.apache)
+                for turn in range(options.runs)
+            ]
             for pair in pairs
         ]
+    errors = [next((error for future in runs if (error := future.exception())), None) for runs in futures]
+    return [error or [future.result() for future in runs] for error, runs in zip(errors, futures, strict=True)]
 
 
-def compare(pairs: list[Pair], runs: int, jobs: int, folder: pathlib.Path) -> int:
-    """Prints the table, and returns the number of pairs that pass."""
+def row(pair: Pair, predicted: list[Figures], measured: list[Figures], differing: list[str]) -> str:
+    def both(name: str, *, with_range: bool = False) -> str:
+        return " → ".join(cell(runs, name, with_range=with_range) for runs in (predicted, measured))
+
+    waits = both("wait", with_range=True)
+    for name, words in (("read_wait", "reads"), ("catch_up", "server back")):
+        waits += f"; {words} {both(name)}" if any(values(predicted + measured, name)) else ""
+    counts = " → ".join("/".join(cell(runs, name) for name in COUNTS) for runs in (predicted, measured))
+    cells = [pair.deployment["name"], pair.failure, both("outage", with_range=True), waits, counts, ", ".join(differing)]
+    return f"| {' | '.join(cells)} |"
+
+
+def compare(pairs: list[Pair], options: argparse.Namespace, folder: pathlib.Path) -> int:
+    """Prints the table, and returns the number of pairs that pass. Apache's servers may differ."""
     predictions = [predict(pair, folder) for pair in pairs]
-    measurements = measure_all(pairs, runs, jobs, folder)
+    measurements = measure_all(pairs, options, folder)
 
-    print("| Deployment | Failure | Predicted, s | Measured, s | Within the target |\n|---|---|---:|---:|---|")
+    print(f"Each cell has: predicted → measured\n\n{HEADING}")
     passed, lags = 0, []
-    for pair, predicted, futures in zip(pairs, predictions, measurements, strict=True):
-        if errors := [future.exception() for future in futures if future.exception()]:
-            print(f"FAILED {pair.name}: {errors[0]!r}")
+    for pair, predicted, measured in zip(pairs, predictions, measurements, strict=True):
+        if isinstance(measured, BaseException):
+            print(f"FAILED {pair.name}: {measured!r}")
             continue
 
-        results = [future.result() for future in futures]
-        comparison = Comparison(pair, predicted, [one.outage if one.keeps_taking_writes else None for one in results])
-        print(comparison.row())
-        passed += comparison.passes()
-        lags += [one.worst_lag for one in results]
+        differing = differences(predicted, measured, pair.tick)
+        print(row(pair, predicted, measured, differing))
+        stops = {math.isinf(outage) for outage in values(predicted + measured, "outage")}
+        passed += bool(options.apache) or (not differing and len(stops) == 1)
+        lags += values(measured, "relay_lag")
 
     print(f"\nThe relay was late by at most {max(lags, default=0) * 1000:.0f} ms.")
     return passed
@@ -103,7 +105,8 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("only", nargs="*", help="run only the pairs whose name contains one of these texts")
     parser.add_argument("--runs", type=int, default=3, help="the number of real runs of each pair")
-    parser.add_argument("--jobs", type=int, default=8, help="the number of runs at the same time")
+    parser.add_argument("--jobs", type=int, default=12, help="the number of runs at the same time")
+    parser.add_argument("--apache", metavar="CLASS_PATH", help="measure Apache's servers")
     options = parser.parse_args()
     if "ZEBU" not in os.environ:
         parser.error("set ZEBU to the path of the program")
@@ -115,7 +118,7 @@ def main() -> int:
         parser.error(f"no pair has one of {options.only} in its name")
 
     folder = pathlib.Path(tempfile.mkdtemp(prefix="predictions-", dir=os.environ.get("ZEBU_TEST_DIR"))).resolve()
-    passed = compare(pairs, options.runs, options.jobs, folder)
+    passed = compare(pairs, options, folder)
     print(f"{passed} passed, {len(pairs) - passed} failed")
     return 0 if passed == len(pairs) else 1
 

@@ -6,6 +6,7 @@ the kernel.
 
 import fcntl
 import heapq
+import math
 import os
 import random
 import select
@@ -17,6 +18,8 @@ import time
 from hosts import run
 
 TUNSETIFF, IFF_TUN, IFF_NO_PI = 0x400454CA, 0x0001, 0x1000
+# A link with a limited bandwidth drops a packet that would wait for more seconds.
+LONGEST_QUEUE = 0.05
 # The addresses of the sender and the receiver.
 Link = tuple[str, str]
 
@@ -29,6 +32,10 @@ class Relay(threading.Thread):
         self.added: dict[Link, float] = {}
         self._last_due = dict.fromkeys(delays, 0.0)
         self.cuts: set[Link] = set()
+        # The share of packets that a link loses.
+        self.losses: dict[Link, float] = {}
+        self.bits_per_second = math.inf
+        self._busy_until = dict.fromkeys(delays, 0.0)
         # The most that a packet was late. It shows whether the machine was too busy.
         self.worst_lag = 0.0
         self._devices: dict[str, int] = {}
@@ -58,8 +65,13 @@ class Relay(threading.Thread):
     def _accept(self, packet: bytes) -> None:
         is_ipv4 = packet[0] >> 4 == 4
         link = socket.inet_ntoa(packet[12:16]), socket.inet_ntoa(packet[16:20])
-        if is_ipv4 and link in self._delays and link not in self.cuts:
-            due = time.monotonic() + self._delays[link] * random.uniform(0.9, 1.1) + self.added.get(link, 0)
+        if not is_ipv4 or link not in self._delays or link in self.cuts or random.random() < self.losses.get(link, 0):
+            return
+
+        leaves = max(time.monotonic(), self._busy_until[link]) + len(packet) * 8 / self.bits_per_second
+        if leaves < time.monotonic() + LONGEST_QUEUE:
+            self._busy_until[link] = leaves
+            due = leaves + self._delays[link] * random.uniform(0.9, 1.1) + self.added.get(link, 0)
             # No packet overtakes another.
             self._last_due[link] = max(due, self._last_due[link] + 1e-6)
             heapq.heappush(self._in_transit, (self._last_due[link], link, packet))

@@ -1,15 +1,25 @@
 """Sets a deployment up with real servers, each in its own network namespace."""
 
+import contextlib
 import itertools
+import math
+import os
 import pathlib
 
 from ensemble import wait_for
+from kazoo.client import KazooClient
 from machines import OBSERVER, VOTER, Machine, member_line, write_config
 from pairs import Json
 from relay import Link, Relay
 from writers import Client
 
 SETTINGS = {"preAllocSize": 64, "admin.enableServer": "false", "standaloneEnabled": "false"}
+READ_ONLY = dict.fromkeys(["readonlymode.enabled", "localSessionsEnabled", "localSessionsUpgradingEnabled"], "true")
+# No fault affects this address, from which the servers are asked for their state.
+MONITOR = "10.0.2.200"
+# Java starts sooner with these options.
+JAVA = ["java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"]
+APACHE = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
 
 
 class Host(Machine):
@@ -17,6 +27,7 @@ class Host(Machine):
         super().__init__(member["id"], folder / f"server{member['id']}")
         self.host = f"10.0.1.{self.id + 1}"
         self.role = OBSERVER if member.get("observer") else VOTER
+        self.is_full = self.is_paused = False
         self._library, self._boots = library, 0
         self.folder.mkdir(parents=True)
         (self.folder / "myid").write_text(str(self.id))
@@ -40,18 +51,24 @@ class Host(Machine):
 
 
 class Testbed:
-    def __init__(self, deployment: Json, folder: pathlib.Path, library: pathlib.Path) -> None:
+    def __init__(self, deployment: Json, folder: pathlib.Path, library: pathlib.Path, class_path: str | None) -> None:
+        """With a class path, the servers are Apache's."""
         self.deployment = deployment
+        # How long the last server with an empty disk took until it served.
+        self.catch_up = 0.0
         self.hosts = [Host(member, folder, library) for member in deployment["servers"]]
         self._sources = {site["name"]: f"10.0.2.{number}" for number, site in enumerate(deployment["sites"], 1)}
         # The site of each address.
         self.sites = {address: name for name, address in self._sources.items()}
         self.sites |= {host.host: one["site"] for host, one in zip(self.hosts, deployment["servers"], strict=True)}
 
-        links = itertools.product(self.sites, self.sites)
-        self.relay = Relay({link: self._round_trip_us(link) / 2e6 for link in links})
-        self.relay.attach(list(self._sources.values()))
+        delays = {link: self._round_trip_us(link) / 2e6 for link in itertools.product(self.sites, self.sites)}
+        self.relay = Relay(delays | {link: 0.0 for one in self.sites for link in ((one, MONITOR), (MONITOR, one))})
+        self.relay.attach([MONITOR, *self._sources.values()])
+        # Apache's server takes this setting only as a system property.
+        read_only = f"-Dreadonlymode.enabled={'read_only' in deployment}"
         for host in self.hosts:
+            host.program = [*JAVA, read_only, "-cp", class_path, APACHE] if class_path else None
             host.boot(self.relay)
             host.set_sync_time(deployment["sync_us"])
             self._configure(host)
@@ -60,14 +77,17 @@ class Testbed:
     def start(self) -> None:
         """Starts the servers under the deployment's leader. It wins the election because it has the latest epoch."""
         (leader,) = self.hosts_at({"server": self.deployment["leader"]})
+        if leader.program:
+            self._raise_epoch(leader)
         self._start_with(leader)
         if leader.mode() != "leader":
             self.close()
-            (leader.data() / "zebu.epochs").unlink()
-            for name in ("acceptedEpoch", "currentEpoch"):
-                (leader.data() / name).write_text("100")
+            self._raise_epoch(leader)
             self._start_with(leader)
         assert leader.mode() == "leader", f"server {leader.id} was not elected"
+
+        self._add_data(leader)
+        self.relay.bits_per_second = self.deployment.get("bandwidth_mbit", math.inf) * 1e6
 
     def close(self) -> None:
         for host in self.hosts:
@@ -91,9 +111,24 @@ class Testbed:
             homes = itertools.cycle(self.hosts_at({"site": site["name"]}) or self.hosts)
             for number in range(site["clients"]):
                 first = self.hosts.index(next(homes))
-                client = Client(self._sources[site["name"]], servers[first:] + servers[:first], session_ms)
+                source, own = self._sources[site["name"]], servers[first:] + servers[:first]
+                client = Client(source, own, session_ms, read_only="read_only" in self.deployment)
                 placed.append((number / site["clients"], client))
         return [client for _, client in sorted(placed, key=lambda entry: entry[0])]
+
+    def _raise_epoch(self, host: Host) -> None:
+        host.data().mkdir(exist_ok=True)
+        (host.data() / "zebu.epochs").unlink(missing_ok=True)
+        for name in ("acceptedEpoch", "currentEpoch"):
+            (host.data() / name).write_text("100")
+
+    def _add_data(self, leader: Host) -> None:
+        if "data_mb" in self.deployment:
+            with contextlib.closing(KazooClient(leader.address, timeout=60)) as client:
+                client.start()
+                for number in range(4 * self.deployment["data_mb"]):
+                    client.create(f"/data{number}", os.urandom(250_000))
+                client.stop()
 
     def _start_with(self, first: Host) -> None:
         for host in sorted(self.hosts, key=lambda host: host is not first):
@@ -112,6 +147,10 @@ class Testbed:
     def _configure(self, host: Host) -> None:
         keys = {"tick_ms": "tickTime", "init_limit": "initLimit", "sync_limit": "syncLimit"}
         settings = SETTINGS | {keys[name]: value for name, value in self.deployment["timeouts"].items()}
+        settings |= {"4lw.commands.whitelist": "*"} | (READ_ONLY if "read_only" in self.deployment else {})
+        if self.deployment.get("admin"):
+            settings |= {"admin.enableServer": "true", "admin.serverAddress": host.host}
+            settings["admin.serverPort"] = host.admin_port
 
         grouped = [member for member in self.deployment["servers"] if "group" in member]
         for member in grouped:

@@ -69,6 +69,16 @@ pub const STAGES: &[Stage] = &[
         about: "outages that `zebu explore` predicts, on real servers",
         run: predictions::run,
     },
+    Stage {
+        name: "predictions-apache",
+        about: "the same predictions, on servers of Apache ZooKeeper 3.8 and 3.9",
+        run: predictions::run_with_apache,
+    },
+    Stage {
+        name: "can-stop",
+        about: "asks in random states whether a server can stop, and stops it",
+        run: predictions::run_can_stop,
+    },
     Stage { name: "graphs", about: "twenty sets of cut links, with Zebu and with Apache ZooKeeper", run: graphs::run },
     Stage {
         name: "exhaustive",
