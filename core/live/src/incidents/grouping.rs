@@ -212,15 +212,20 @@ fn is_part_of(other: &Incident, election: &Incident, entries: &[Entry]) -> bool 
     } else {
         TOGETHER_MS
     });
-    if !time.contains(&other.from_ms) {
-        return false;
-    }
 
     let before = &entries[..entries.partition_point(|entry| entry.at_ms < election.first.at_ms)];
     let old_leader = before.iter().rev().find_map(|entry| match entry.event {
         Event::Serving { leader } => leader.map(|(leader, _)| leader),
         _ => None,
     });
+    // A follower that was paused learns late that the leader is gone, so the outage may seem to begin long after that.
+    let is_leader_gone = old_leader == Some(server)
+        && other.until_ms() >= election.from_ms
+        && (election.first.at_ms.saturating_sub(CAUSE_MS)..=end).contains(&other.from_ms);
+    if is_leader_gone || !time.contains(&other.from_ms) {
+        return is_leader_gone;
+    }
+
     let has_stopped = entries.iter().any(|entry| {
         entry.server == server && time.contains(&entry.at_ms) && matches!(entry.event, Event::StoppedServing { .. })
     });

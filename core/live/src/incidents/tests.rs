@@ -214,3 +214,15 @@ fn load_that_nobody_has_observed_is_not_zero() {
     );
     assert_eq!(late.since(HOUR + 39_999).periods, [(Some(0), None)]);
 }
+
+#[test]
+fn a_dead_leader_is_part_of_its_election_even_if_a_paused_follower_learns_of_it_late() {
+    let gone = stops(StandDown::LeaderGone, 0);
+    let journals = [
+        follower(1, [(HOUR + 9000, gone.clone()), (HOUR + 9050, serves(2, 2))]),
+        follower(2, [(HOUR, gone), (HOUR + 9050, serves(2, 2))]),
+        follower(3, [(HOUR, Event::Unreachable { stalled_ms: 0 })]),
+    ];
+    let [election] = &Chronicle::of(journals.iter()).incidents[..] else { panic!("{:?}", outline(&journals)) };
+    assert_eq!((election.first.at_ms, election.least_ms), (HOUR, Some(50)));
+}

@@ -47,7 +47,7 @@ pub fn headline(t: &Texts, health: &Health) -> (Tone, String) {
         (_, None) if health.writes == WriteState::Unknown => return (tone, writes),
         (_, None | Some(0)) => (if tone == Tone::Good { Tone::Weak } else { tone }, t.t(Key::HealthSpareNone)),
         (Some(sure @ 1..), Some(_)) => (tone, t.fill(Key::HealthSpare, &[("n", &sure)])),
-        (None | Some(0), Some(most)) => (tone, t.fill(Key::HealthSpareAtMost, &[("n", &most)])),
+        (None | Some(0), Some(most)) => (Tone::Unknown, t.fill(Key::HealthSpareAtMost, &[("n", &most)])),
     };
     (tone, t.fill(Key::HealthBoth, &[("writes", &writes), ("spare", &spare)]))
 }

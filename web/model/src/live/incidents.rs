@@ -82,7 +82,16 @@ pub fn writes(t: &Texts, incident: &Incident, from: &str, now_ms: i64) -> String
     };
     // A lower bound must not be rounded up.
     let time = length(t, if ms >= 1000 { ms - ms % 100 } else { ms });
-    t.fill(key, &[("time", &time), ("from", &from)])
+    let certain = t.fill(key, &[("time", &time), ("from", &from)]);
+
+    // The leader may have gone on with the other servers, so the earlier part is not certain.
+    let earlier_ms = incident.from_ms.saturating_sub(incident.first.at_ms);
+    match incident.first.event {
+        Event::StoppedServing { .. } if incident.writes == Writes::Failed && earlier_ms > Stall::LEAST_MS => {
+            t.fill(Key::IncidentWritesPerhaps, &[("what", &certain), ("time", &length(t, earlier_ms))])
+        }
+        _ => certain,
+    }
 }
 
 /// How long a server was away. A sample is late by up to a second.
