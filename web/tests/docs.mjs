@@ -141,8 +141,7 @@ async function live(context) {
 
   process.kill(demo.leaderPid, 'SIGKILL');
   await lab.leader({ after: first.epoch });
-  await lab.pause();
-  await standStill(lab.page);
+  await lab.page.getByText('One more failure can stop them').waitFor();
   return take(lab.page);
 }
 

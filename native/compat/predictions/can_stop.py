@@ -83,7 +83,8 @@ class State:
         """Asks for each server. Servers that work come first, because stopping them is the risk."""
         answers = {host: (self.command_says(host), self.page_says(host)) for host in self.testbed.hosts}
         told = ", ".join(f"{host.id}: {command}" for host, (command, _) in answers.items())
-        assert not is_healthy or set(answers.values()) == {("yes", "yes")}, f"a healthy ensemble gets {[*answers.values()]}"
+        distinct = set(answers.values())
+        assert not is_healthy or distinct == {("yes", "yes")}, f"a healthy ensemble gets {distinct}"
 
         allowed = [host for host, both in answers.items() if "yes" in both and host.alive()]
         self.dice.shuffle(allowed)
@@ -111,7 +112,8 @@ class State:
         for incident in incidents:
             least, first, last = incident["least_ms"], incident["from_ms"], incident["to_ms"] or time.time() * 1000
             if least and last > confirmed[0]:
-                measured = sum(end - begin for begin, end in gaps if begin <= last and end >= first and end - begin > 100)
+                lengths = [end - begin for begin, end in gaps if begin <= last and end >= first]
+                measured = sum(length for length in lengths if length > 2000 * WRITE_INTERVAL)
                 assert least <= measured + TOLERANCE_MS, f"the clients measured {measured:.0f} ms: {incident}"
                 told.append(f"{least / 1000:.1f} ≤ {measured / 1000:.1f}")
         return ", ".join(told)
@@ -174,7 +176,9 @@ def run_seed(seed: int, folder: pathlib.Path, library: pathlib.Path) -> str:
     hosts.run("ip", "link", "set", "lo", "up")
     dice, in_memory = random.Random(seed), pathlib.Path("/dev/shm")
     ids = list(range(1, dice.choice([3, 3, 5]) + 1))
-    kinds = [KINDS[seed % len(KINDS)], *dice.sample(KINDS, dice.randrange(len(ids) // 2 + 1))] if seed % HEALTHY_EVERY else []
+    kinds = []
+    if seed % HEALTHY_EVERY:
+        kinds = [KINDS[seed % len(KINDS)], *dice.sample(KINDS, dice.randrange(len(ids) // 2 + 1))]
     # With the admin server the lab gets streams and journals, and without it samples.
     has_streams = seed % 2 == 0
     description = deployment("Random", dice.choice(ids), {"A": ids}, tick_ms=500) | {"admin": has_streams}

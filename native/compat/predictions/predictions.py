@@ -75,7 +75,8 @@ def row(pair: Pair, predicted: list[Figures], measured: list[Figures], differing
     for name, words in (("read_wait", "reads"), ("catch_up", "server back")):
         waits += f"; {words} {both(name)}" if any(values(predicted + measured, name)) else ""
     counts = " → ".join("/".join(cell(runs, name) for name in COUNTS) for runs in (predicted, measured))
-    cells = [pair.deployment["name"], pair.failure, both("outage", with_range=True), waits, counts, ", ".join(differing)]
+    outages = both("outage", with_range=True)
+    cells = [pair.deployment["name"], pair.failure, outages, waits, counts, ", ".join(differing)]
     return f"| {' | '.join(cells)} |"
 
 

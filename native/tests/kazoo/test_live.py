@@ -242,8 +242,7 @@ class Incidents(LiveTest):
         ensemble.start()
 
         ask = self.lab()
-        wait_for("the earlier election", lambda: [i for i in ask("incidents")["incidents"] if isinstance(i["kind"], dict)
-                                                  and i["kind"].get("election", {}).get("epoch") == 2])
+        wait_for("the earlier election", lambda: '"epoch": 2}' in json.dumps(ask("incidents")["incidents"]))
 
         for server in ensemble.servers.values():
             server.stop()

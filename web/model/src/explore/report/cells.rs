@@ -29,7 +29,7 @@ pub struct Cell {
 
 /// If writes stop, the reason takes the place of the time without writes.
 pub fn of(texts: &Texts, deployment: &Deployment, line: &Line) -> Vec<Cell> {
-    let verdict = verdict(texts, line);
+    let verdict = verdict(texts, deployment, line);
     let figures = MEASURES[verdict.width - 1..].iter().map(|measure| figure(texts, deployment, line, *measure));
     [verdict].into_iter().chain(figures).collect()
 }
@@ -40,14 +40,16 @@ pub fn not_tried(texts: &Texts) -> Cell {
     Cell { column: "writes", width: MEASURES.len() + 1, tone: "none", text, details: Vec::new(), run: None }
 }
 
-fn verdict(texts: &Texts, line: &Line) -> Cell {
+fn verdict(texts: &Texts, deployment: &Deployment, line: &Line) -> Cell {
     let outcomes = line.outcomes();
     let (tone, text) = match (outcomes.violation(), outcomes.stop()) {
         (Some(rule), _) => ("bad", texts.fill(Key::BarViolated, &[("rule", &wording::rule(texts, rule))])),
         (None, Some(stop)) => ("bad", texts.fill(Key::ReportNo, &[("why", &wording::stop(texts, stop))])),
         (None, None) => ("good", texts.t(Key::ReportYes)),
     };
-    let catch_up = Some(outcomes.figure(Measure::CatchUp).worst).filter(|us| *us > 0 && outcomes.stop().is_none());
+    let is_news =
+        |us: &u64| outcomes.stop().is_none() && (*us == Figure::ENDLESS || (*us > 0 && deployment.data_mb > 0));
+    let catch_up = Some(outcomes.figure(Measure::CatchUp).worst).filter(is_news);
     let details = catch_up.map(|us| texts.fill(Key::ReportCatchUp, &[("time", &shown(texts, Measure::CatchUp, us))]));
 
     let width = 1 + usize::from(outcomes.stop().is_some());
@@ -81,7 +83,9 @@ fn by_site(texts: &Texts, deployment: &Deployment, line: &Line, measure: Measure
     let sites = deployment.sites.iter().enumerate();
     let values = sites.map(|(index, site)| (site, line.outcomes().figure_in(measure, index).worst));
     let affected = values.filter(|(_, value)| *value >= least);
-    affected.map(|(site, value)| format!("{}: {}", site.name, shown(texts, measure, value))).collect()
+    affected
+        .map(|(site, value)| format!("{}: {}", site.name, shown(texts, measure, value).replace(' ', "\u{a0}")))
+        .collect()
 }
 
 fn shown(texts: &Texts, measure: Measure, value: u64) -> String {

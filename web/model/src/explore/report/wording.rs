@@ -32,6 +32,8 @@ pub fn line(texts: &Texts, line: &Line) -> String {
         }
         _ => parts.join(" + "),
     }
+    // Chinese has a space after a number or a Latin name, but not after a role.
+    .replace("者 ", "者")
 }
 
 fn mention(texts: &Texts, mention: &Mention) -> String {
