@@ -66,6 +66,7 @@ async function compareOrder(lab, servers, killedAt) {
 
 measure('delay', async ({ demo, browser, servers, start, watch }) => {
   const lab = await open(browser, (await watch()).address);
+  await lab.view('servers');
   await lab.page.evaluate(() => {
     window.firstSeen = {};
     new MutationObserver(() => {

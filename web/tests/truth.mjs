@@ -132,8 +132,8 @@ export async function compare(on, context, kinds, given) {
   await compareLargeZnodes(lab);
 
   const first = await real.leader();
-  // Apache's followers can't tell whether they reach each other.
-  await canStop(lab, first, IDS.some((id) => id !== first && id !== OBSERVER && kinds[id] === 'zebu') ? 'yes' : 'unknown');
+  // The link between two followers is only checked if both are Zebu's.
+  await canStop(lab, first, hasOnlyZebu ? 'yes' : 'unknown');
   const killed = { epoch: Number(BigInt((await real.srvr(first)).Zxid) >> 32n), at: Date.now() };
   await real.kill(first);
   const rest = IDS.filter((id) => id !== first);
