@@ -29,6 +29,8 @@ pub struct Checkup {
     pub is_busy: bool,
     /// It follows a leader that has missed its pings.
     pub is_leader_silent: bool,
+    /// If it leads: the servers that are in sync with it.
+    pub learners: Option<Vec<ServerId>>,
     /// It leads, and writes have been waiting for so long.
     pub stalled_ms: Option<u64>,
     /// The time since it has seen a commit.

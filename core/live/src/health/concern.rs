@@ -72,7 +72,7 @@ impl Concern {
     /// What to do about one that could not be checked, on the command line.
     pub(super) fn remedy(&self) -> Option<String> {
         Some(match self {
-            Concern::NotFound => "List the client address of each server".into(),
+            Concern::NotFound => "List the client address of each server. If several don't answer, only their server.N lines can tell them apart".into(),
             Concern::NoAnswer => "Check the servers that don't answer, or raise --timeout".into(),
             Concern::Disabled(word) => format!("Add {word} to 4lw.commands.whitelist"),
             Concern::NoFigures => "Check those disks yourself; ZooKeeper has the figures since 3.6".into(),

@@ -21,6 +21,8 @@ pub struct Examined {
     /// Whether it reaches each other voter, as far as it has tried.
     pub reaches: BTreeMap<ServerId, bool>,
     pub sync_us: Option<u64>,
+    /// The servers that are in sync with it, if it leads and tells that.
+    pub learners: Option<Vec<ServerId>>,
 }
 
 /// What was found out about an ensemble.
@@ -72,6 +74,7 @@ impl From<&Checkup> for Examined {
             members: members.unwrap_or_default(),
             reaches: [tried(&checkup.reached, true), tried(&checkup.unreached, false)].concat().into_iter().collect(),
             sync_us: checkup.sync_us,
+            learners: checkup.learners.clone(),
         }
     }
 }
@@ -236,6 +239,13 @@ impl Evidence {
         let mut concerns = server.concerns.clone();
         if concerns == [Concern::Down] && is_reached() {
             concerns = vec![Concern::NoAnswer];
+        }
+
+        // The leader knows whether one that can't be asked still follows.
+        let learners =
+            self.leader().filter(|leader| *leader != id).and_then(|leader| self.servers[&leader].learners.as_ref());
+        if concerns == [Concern::NoAnswer] && learners.is_some_and(|learners| !learners.contains(&id)) {
+            concerns = vec![Concern::Behind];
         }
 
         // Unless it finds a new leader, it will be out after `syncLimit`.

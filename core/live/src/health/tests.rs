@@ -116,3 +116,14 @@ fn waiting_writes_count_more_than_a_recent_commit() {
     assert_eq!(busy.health().writes, WriteState::Succeed);
     assert_eq!(with(busy, 3, Concern::WritesWait(1500)).health().writes, WriteState::Wait(1500));
 }
+
+#[test]
+fn a_silent_server_that_the_leader_has_dropped_is_no_spare() {
+    let silent = changed(three(), &[1], |server| *server = Concern::NoAnswer.into());
+    let with = |ids: &[i64]| {
+        let learners = Vec::from_iter(ids.iter().copied().map(ServerId));
+        changed(silent.clone(), &[3], |server| server.learners = Some(learners.clone()))
+    };
+    assert_eq!([answers(&with(&[1, 2])), answers(&with(&[2]))], ["yuu", "ynn"]);
+    assert_eq!(with(&[2]).health().spare_at_most, Some(0));
+}

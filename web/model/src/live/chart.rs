@@ -31,7 +31,13 @@ impl Past<'_> {
             self.writes(),
             self.syncs(),
             self.incidents("elections", Tone::Bad, watched(), &|one| matches!(one.kind, Kind::Election { .. }).into()),
-            self.incidents("lost", Tone::Bad, watched(), &|one| matches!(one.kind, Kind::Lost(_)).into()),
+            self.incidents("lost", Tone::Bad, watched(), &|one| {
+                let is_loss = |event: &Event| {
+                    matches!(event, Event::LearnerLost(_) | Event::Unreachable { .. } | Event::StoppedServing { .. })
+                };
+                usize::from(matches!(one.kind, Kind::Lost(_)))
+                    + one.parts.iter().filter(|part| is_loss(&part.event)).count()
+            }),
             self.incidents("expired", Tone::Bad, led, &|one| one.expired),
             self.incidents("slow", Tone::Bad, journaled(), &|one| {
                 has(one, |event| matches!(event, Event::SlowSync { .. }))

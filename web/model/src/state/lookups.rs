@@ -81,7 +81,12 @@ impl State {
 
     /// The state of the real ensemble, while the page shows the present.
     pub fn health(&self) -> Option<&Health> {
-        self.live().filter(|live| live.is_now())?.lookups.health.as_ref()?.as_deref().ok()
+        let health = self.live().filter(|live| live.is_now())?.lookups.health.as_ref()?.as_deref().ok()?;
+
+        // The next check takes seconds if it waits for a server that has just paused.
+        let mut paused = self.view.servers.iter().filter(|server| server.paused);
+        let is_outdated = paused.any(|server| health.server(server.id).is_some_and(|known| known.concerns.is_empty()));
+        (!is_outdated).then_some(health)
     }
 
     /// The znodes that were read on demand, while they are wanted.

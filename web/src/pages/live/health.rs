@@ -25,10 +25,10 @@ fn headline(state: &State) -> Html {
     let (t, Some(live)) = (&state.texts, state.live().filter(|live| live.is_now())) else {
         return remark(state.texts.t(Key::HealthOnlyNow));
     };
-    let health = match &live.lookups.health {
-        Some(Ok(health)) => health,
-        Some(Err(why)) => return gap(live::unknown(t, why)),
-        None => return html! { <h2 class="health-headline" data-tone="unknown">{ t.t(Key::HealthChecking) }</h2> },
+    let health = match (state.health(), &live.lookups.health) {
+        (Some(health), _) => health,
+        (None, Some(Err(why))) => return gap(live::unknown(t, why)),
+        (None, _) => return html! { <h2 class="health-headline" data-tone="unknown">{ t.t(Key::HealthChecking) }</h2> },
     };
 
     let (tone, words) = health::headline(t, health);

@@ -8,6 +8,7 @@ use tokio::task::JoinSet;
 use zebu_live::checkup::{Checkup, Voters};
 use zebu_protocol::id::ServerId;
 use zebu_protocol::status::TimerKind;
+use zebu_protocol::zab::Role;
 
 /// The least time between two checkups. Requests that come meanwhile share the next one, so many cause little work.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -33,8 +34,8 @@ impl ServerContext {
 
     async fn check(self: &Arc<Self>) -> Checkup {
         let snapshot = Some(self.last_snapshot.get()).filter(|(_, written)| *written > 0).map(|(zxid, _)| zxid);
-        let (disk, links, is_leader_silent) =
-            tokio::join!(self.disk_check.run(snapshot), self.try_links(), self.is_leader_silent());
+        let (disk, links, is_leader_silent, learners) =
+            tokio::join!(self.disk_check.run(snapshot), self.try_links(), self.is_leader_silent(), self.learners());
 
         let having = |wanted| links.iter().filter(|(_, found)| *found == Some(wanted)).map(|(id, _)| *id).collect();
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
@@ -51,6 +52,7 @@ impl ServerContext {
             unreached: having(false),
             is_busy: is_leader_silent.is_none(),
             is_leader_silent: is_leader_silent == Some(true),
+            learners,
             stalled_ms: stalled.map(millis),
             idle_ms: idle.map(millis),
         }
@@ -73,6 +75,14 @@ impl ServerContext {
         let mut links = attempts.join_all().await;
         links.sort();
         links
+    }
+
+    async fn learners(&self) -> Option<Vec<ServerId>> {
+        let learners = self.inspect(|server| match server.peer().role() {
+            Role::Leading(leader) => Some(leader.synced_learners().collect()),
+            Role::Looking(_) | Role::Learning(_) => None,
+        });
+        learners.await.flatten()
     }
 
     /// `None` if the owner thread doesn't answer.
