@@ -134,7 +134,10 @@ impl fmt::Display for Difference {
             Difference::LateElection => {
                 "If a follower was cut off shortly before, a new leader took 17 to 60 s. Otherwise it was the same."
             }
-            Difference::PausedLeader => "After a pause longer than the session timeout, the leader expired sessions.",
+            Difference::PausedLeader => {
+                "After a pause longer than the session timeout, the leader expired sessions: all 6, \
+                 with a pause of 8 s and sessions of 6 s."
+            }
             Difference::SlowLeader => "A leader whose syncs took 60 s stayed the leader. Zebu's steps down.",
             Difference::FullLeader => "With 3.8, there were no writes for 31 s. With 3.9, it was the same.",
             Difference::DeafLeader => "The time without writes was up to three times as long.",

@@ -116,7 +116,8 @@ impl Measurements {
         // The first write may take its time, unless something is wrong already.
         let began_badly = || self.samples.iter().any(|sample| sample.failed_writes > 0 || sample.leaderless_us > 0);
         let due = self.last_write.or_else(|| began_badly().then_some(self.began))? + self.interval;
-        (self.upto > due + self.resolution()).then_some((due, self.upto))
+        // A gap of exactly two writes must not count because of a little jitter.
+        (self.upto > due + self.resolution() + self.interval / 4).then_some((due, self.upto))
     }
 
     /// The longest time from the start of a server with an empty disk until it served. `None` while one doesn't.
