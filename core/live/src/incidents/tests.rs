@@ -223,6 +223,6 @@ fn a_dead_leader_is_part_of_its_election_even_if_a_paused_follower_learns_of_it_
         follower(2, [(HOUR, gone), (HOUR + 9050, serves(2, 2))]),
         follower(3, [(HOUR, Event::Unreachable { stalled_ms: 0 })]),
     ];
-    let [election] = &Chronicle::of(journals.iter()).incidents[..] else { panic!("{:?}", outline(&journals)) };
+    let [election, _first] = &Chronicle::of(journals.iter()).incidents[..] else { panic!("{:?}", outline(&journals)) };
     assert_eq!((election.first.at_ms, election.least_ms), (HOUR, Some(50)));
 }

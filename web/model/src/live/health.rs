@@ -195,7 +195,7 @@ mod tests {
         for (found, tone, ending) in [
             (said(WriteState::Succeed, Some(2), Some(2)), Tone::Good, "survives 2 more failures."),
             (said(WriteState::Ready, Some(0), Some(0)), Tone::Weak, "One more failure can stop them."),
-            (said(WriteState::Succeed, Some(0), Some(1)), Tone::Good, "but not everything can be checked."),
+            (said(WriteState::Succeed, Some(0), Some(1)), Tone::Unknown, "but not everything can be checked."),
             (said(WriteState::Wait(4000), Some(1), Some(1)), Tone::Bad, "for at least 4.0 s."),
             (said(WriteState::Fail, None, None), Tone::Bad, "no leader has a working quorum."),
         ] {
