@@ -86,7 +86,10 @@ impl SampledJournal {
 
     /// A server without a leader keeps its role until `syncLimit`. Its zxid shows when writes have ceased.
     fn silence_ms(&self, at_ms: i64) -> u32 {
-        let silence = self.progress.filter(|progress| progress.steps >= FLOWING).map(|last| at_ms - last.since_ms);
+        // If the last sample had a new zxid, commits may have gone on until now.
+        let has_stood = |progress: &Progress| self.last.is_some_and(|(_, last_ms)| last_ms > progress.since_ms);
+        let ceased = self.progress.filter(|progress| progress.steps >= FLOWING && has_stood(progress));
+        let silence = ceased.map(|progress| at_ms - progress.since_ms);
         silence.filter(|ms| *ms <= LONGEST_SILENCE_MS).and_then(|ms| ms.try_into().ok()).unwrap_or(0)
     }
 
@@ -147,6 +150,13 @@ mod tests {
         };
         assert_eq!(outage([10, 20, 30, 40, 50]), (Writes::NoneCommitted, Some(10_000)));
         assert_eq!(outage([10, 10, 10, 10, 11]), (Writes::NoneCommitted, Some(0)), "nobody was writing");
+    }
+
+    #[test]
+    fn the_time_since_the_last_sample_is_no_outage_if_commits_flowed_until_then() {
+        let flowing = [10, 20, 30, 40, 50].map(|counter| (Role::Follower, 1, counter, 0));
+        let [election] = &incidents(flowing.into_iter().chain([(Role::Leader, 2, 0, 0)]))[..] else { panic!("one") };
+        assert_eq!(election.from_ms, 5000);
     }
 
     #[test]
