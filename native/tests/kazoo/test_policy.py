@@ -102,6 +102,7 @@ class Policy(EnsembleTest):
                 "Client port: read an open znode": self.cli(login, "get", "/"),
                 "Client port: read the protected znode": self.cli(login, "get", "/private"),
                 "Four-letter word `srvr`": "Mode" in self.server.four_letters("srvr"),
+                "Four-letter word `hlth`": "voters" in self.server.four_letters("hlth"),
                 "Four-letter word `dump`": "whitelist" not in self.server.four_letters("dump"),
                 "AdminServer: statistics and settings": [self.allows(c, login) for c in ("stat", "conf", "srst")],
                 "`dump`, `watches`, `watches_by_path`": [self.allows(c, login) for c in ("dump", "wchc", "wchp")],
