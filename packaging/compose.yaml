@@ -1,7 +1,7 @@
 # Three servers on one host. In this folder, run: docker compose up --detach --wait
 # Clients connect to 127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183.
 #
-# To protect sessions with a secret, create the file session-secret (see docs/containers.md). Then uncomment the lines
+# To protect sessions with a secret, create the file session-secret (see docs/installation.md). Then uncomment the lines
 # that have no space after the #.
 name: zebu
 

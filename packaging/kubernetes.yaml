@@ -1,5 +1,5 @@
 # Three servers. Set the image below, then run: kubectl apply --filename kubernetes.yaml
-# Clients connect to zebu:2181. Before you change the number of servers, read docs/containers.md.
+# Clients connect to zebu:2181. Before you change the number of servers, read docs/installation.md.
 #
 # To protect sessions with a secret, create the Secret zebu-session. Then uncomment the lines that have no space after
 # the #.

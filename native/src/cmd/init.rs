@@ -197,7 +197,7 @@ clientPort={}
 # Maximum number of connections from one client IP address. Set it to 0 for no limit.
 maxClientCnxns=60
 # With a secret, sessions can't be taken over by their id. All servers must be Zebu servers with the same secret.
-# Read docs/session-secret.md before you change this in an ensemble that has clients.
+# Read docs/security.md before you change this in an ensemble that has clients.
 {secret}
 
 # Basic time unit in milliseconds. Session timeouts are between 2 and 20 ticks.

@@ -1,4 +1,4 @@
-//! What is known about Apache ZooKeeper in the situation of a line. `docs/predictions.md` has the measurements.
+//! What is known about Apache ZooKeeper in the situation of a line. `docs/explore.md` has the measurements.
 
 use super::line::Line;
 use super::role::{AnyServer, Mention, Role};

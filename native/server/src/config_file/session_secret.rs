@@ -110,7 +110,7 @@ pub(super) fn read(keys: &mut Keys<'_>, remarks: &mut Vec<String>) -> Result<Ses
     if secrets.all().any(|secret| secret.0.is_none()) {
         remarks.push(
             "sessionSecretFile has the line `none`, so sessions can still be taken over by their id; finish the steps \
-             in docs/session-secret.md"
+             in docs/security.md"
                 .into(),
         );
     }

@@ -1,4 +1,4 @@
-//! Everything that differs between Linux, macOS and Windows. `docs/platforms.md` lists what users notice.
+//! Everything that differs between Linux, macOS and Windows. `docs/installation.md` lists what users notice.
 
 pub mod cgroup;
 pub mod dir_lock;

@@ -39,7 +39,7 @@ pub struct Args {
           conflicts_with = "alive")]
     can_stop: Option<Target>,
     /// With --can-stop: make one write that changes no znode, to see whether it reaches the disks. Only idle servers of
-    /// Apache and of older versions of Zebu need that.
+    /// Apache and of Zebu 0.1.0 need that.
     #[arg(long, requires = "can_stop")]
     probe: bool,
     /// How long to wait for a server, in milliseconds.
