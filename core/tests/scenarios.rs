@@ -27,6 +27,7 @@ pub fn lessons() -> Vec<Run> {
 fn files() -> Vec<(Scenario, Run)> {
     let mut files: Vec<PathBuf> =
         fs::read_dir(folder("../static/scenarios")).unwrap().map(|entry| entry.unwrap().path()).collect();
+    files.retain(|file| !file.file_name().unwrap().to_string_lossy().starts_with('.'));
     files.sort();
     let read = |path: &PathBuf| {
         let mut json: serde_json::Value = serde_json::from_slice(&fs::read(path).unwrap()).unwrap();

@@ -56,7 +56,9 @@ fn json_files(folder: &Path) -> Vec<PathBuf> {
     println!("cargo::rerun-if-changed={}", folder.display());
     let entries = fs::read_dir(folder).unwrap_or_else(|e| panic!("{}: {e}", folder.display()));
     let mut files: Vec<_> = entries.filter_map(|e| e.ok().map(|e| e.path())).collect();
-    files.retain(|file| file.extension().is_some_and(|e| e == "json"));
+    // On shares and USB sticks, macOS writes `._NAME.json` beside each file.
+    let is_wanted = |name: &str| name.ends_with(".json") && !name.starts_with('.');
+    files.retain(|file| file.file_name().and_then(|name| name.to_str()).is_some_and(is_wanted));
     files.sort();
     files
 }

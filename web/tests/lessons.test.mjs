@@ -9,7 +9,7 @@ import { fresh, suite } from './suite.mjs';
 const on = suite();
 
 const folder = new URL('../../static/scenarios/', import.meta.url);
-const lessons = readdirSync(folder).filter((name) => name.endsWith('.json')).map((name) => JSON.parse(readFileSync(new URL(name, folder), 'utf8')));
+const lessons = readdirSync(folder).filter((name) => /^[^.].*\.json$/.test(name)).map((name) => JSON.parse(readFileSync(new URL(name, folder), 'utf8')));
 
 // What the lesson says now; an empty text for what is not there.
 const said = (lab) => lab.page.evaluate(() => {

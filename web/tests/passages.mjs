@@ -7,7 +7,7 @@ const SCENARIOS = new URL('../../static/scenarios/', import.meta.url);
 
 /** @returns {string[]} */
 export function lessonNames() {
-  return readdirSync(SCENARIOS).map((file) => file.replace(/\.json$/, '')).sort();
+  return readdirSync(SCENARIOS).filter((file) => !file.startsWith('.')).map((file) => file.replace(/\.json$/, '')).sort();
 }
 
 /**

@@ -19,7 +19,7 @@ const SIZES = [
 const LEAST = 18;
 // Far more than any lesson needs.
 const MOST_CLICKS = 200;
-const lessons = readdirSync(new URL('../../static/scenarios', import.meta.url)).map((name) => name.replace('.json', ''));
+const lessons = readdirSync(new URL('../../static/scenarios', import.meta.url)).filter((name) => !name.startsWith('.')).map((name) => name.replace('.json', ''));
 
 // Runs in the page: what is wrong with the texts of the picture now, and how many there are.
 function faults(least) {

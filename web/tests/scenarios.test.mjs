@@ -14,7 +14,7 @@ const golden = readFileSync(new URL('../../core/tests/golden/scenarios.txt', imp
 const digests = new Map(golden.trim().split('\n').map((line) => line.split(/\s+/)));
 
 test('every scenario file is listed or found by its title, and has a native digest', async () => {
-  const files = readdirSync(new URL('../../static/scenarios/', import.meta.url)).filter((name) => name.endsWith('.json'));
+  const files = readdirSync(new URL('../../static/scenarios/', import.meta.url)).filter((name) => /^[^.].*\.json$/.test(name));
   const lab = await fresh(on, { hash: '#/?paused' });
   await lab.press('Course');
   const listed = [];

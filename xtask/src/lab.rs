@@ -234,7 +234,7 @@ impl<'a> Parts<'a> {
 fn scenarios() -> Result<String> {
     let folder = root().join("static/scenarios");
     let mut lines = String::new();
-    for file in walk(&folder)? {
+    for file in walk(&folder)?.into_iter().filter(|file| file.ends_with(".json")) {
         let path = folder.join(&file);
         let scenario: serde_json::Value =
             serde_json::from_str(&read_text(&path)?).with_context(|| format!("{} is no JSON", path.display()))?;

@@ -13,7 +13,7 @@ use anyhow::{Context, Result, bail};
 use crate::count::Count;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
-use crate::workspace::{empty, read_text, root, target};
+use crate::workspace::{empty, read_text, root, target, walk};
 use crate::{checked, demo, lab, pgo, run, setup, third_party};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
@@ -267,12 +267,7 @@ fn copy(from: &Path, to: &Path, mode: u32) -> Result<()> {
 }
 
 fn copy_all(from: &Path, to: &Path) -> Result<()> {
-    let unreadable = || format!("can't read the folder {}", from.display());
-    for entry in fs::read_dir(from).with_context(unreadable)? {
-        let entry = entry.with_context(unreadable)?;
-        copy(&entry.path(), &to.join(entry.file_name()), 0o644)?;
-    }
-    Ok(())
+    walk(from)?.iter().try_for_each(|name| copy(&from.join(name), &to.join(name), 0o644))
 }
 
 fn write(to: &Path, content: impl AsRef<[u8]>, mode: u32) -> Result<()> {

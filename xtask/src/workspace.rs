@@ -80,7 +80,8 @@ fn git_files(args: &[&str]) -> Result<Vec<String>> {
     Ok(names.split_terminator('\0').map(str::to_owned).collect())
 }
 
-/// The paths of all files in a folder and its subfolders, relative to it and separated by `/`.
+/// The paths of all files in a folder and its subfolders, relative to it and separated by `/`. Those that a file
+/// manager has made are left out.
 ///
 /// # Errors
 /// A folder can't be read.
@@ -90,6 +91,10 @@ pub fn walk(dir: &Path) -> Result<Vec<String>> {
     for entry in std::fs::read_dir(dir).with_context(unreadable)? {
         let path = entry.with_context(unreadable)?.path();
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        if is_from_file_manager(&name) {
+            continue;
+        }
+
         if path.is_dir() {
             names.extend(walk(&path)?.into_iter().map(|inner| format!("{name}/{inner}")));
         } else {
@@ -98,4 +103,25 @@ pub fn walk(dir: &Path) -> Result<Vec<String>> {
     }
     names.sort();
     Ok(names)
+}
+
+/// Finder and Explorer write these into folders that they show. On shares and USB sticks, macOS adds `._NAME` to a file.
+fn is_from_file_manager(name: &str) -> bool {
+    name.starts_with("._") || [".DS_Store", "Thumbs.db", "desktop.ini"].contains(&name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_files_of_file_managers_are_left_out() {
+        let dir = empty(&target().join(format!("test-walk-{}", std::process::id()))).unwrap();
+        for name in [".DS_Store", "._a.json", "Thumbs.db", "a.json"] {
+            std::fs::write(dir.join(name), b"\xff").unwrap();
+        }
+        let names = walk(&dir).unwrap();
+        std::fs::remove_dir_all(&dir).unwrap();
+        assert_eq!(names, ["a.json"]);
+    }
 }

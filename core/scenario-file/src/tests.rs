@@ -98,8 +98,9 @@ fn a_file_without_an_edition_has_the_present_rules_if_it_can() {
 
 #[test]
 fn bundled_scenarios_have_no_warnings_and_send_only_known_messages() {
-    for entry in std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../static/scenarios")).unwrap() {
-        let file = read(&std::fs::read_to_string(entry.unwrap().path()).unwrap()).unwrap();
+    let entries = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../static/scenarios")).unwrap();
+    for entry in entries.map(Result::unwrap).filter(|entry| !entry.file_name().to_string_lossy().starts_with('.')) {
+        let file = read(&std::fs::read_to_string(entry.path()).unwrap()).unwrap();
         assert_eq!(file.warnings, [], "{}", file.run.name());
 
         let known = names::message_kinds(file.run.setup().spec().protocol);

@@ -13,6 +13,7 @@ pub fn files(folder: &str) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(path(folder)).expect("the folder of vectors");
     let mut files: Vec<_> = entries.map(|entry| entry.expect("a folder that can be listed").path()).collect();
     files.retain(|file| !file.extension().is_some_and(|kind| kind == "gz" || kind == "snappy"));
+    files.retain(|file| !file.file_name().unwrap().to_string_lossy().starts_with('.'));
     files.sort();
     assert!(!files.is_empty(), "no vectors in {folder}");
     files

@@ -44,6 +44,9 @@ mod tests {
 
     /// The code below a folder, without tests.
     fn code(path: &Path) -> String {
+        if path.file_name().unwrap().to_string_lossy().starts_with('.') {
+            return String::new();
+        }
         if path.is_dir() {
             return path.read_dir().unwrap().map(|entry| code(&entry.unwrap().path())).collect();
         }
