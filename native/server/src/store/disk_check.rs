@@ -5,7 +5,7 @@
 
 use super::backlog::DiskBacklog;
 use super::{dir_marker, epochs};
-use crate::platform::file::{FileExt as _, FileId, free_space, id_at};
+use crate::platform::file::{FileExt as _, FileId, SyncExt as _, free_space, id_at};
 use crate::support::files::{self, FileError};
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
@@ -218,7 +218,7 @@ fn test(dir: &Path, syncs: bool) -> Result<(), Problem> {
     let write = || -> io::Result<()> {
         let file = files::data_options().create(true).truncate(true).open(&path)?;
         file.write_all_at(b"A check of the disk. This file can be removed.\n", 0)?;
-        if syncs { file.sync_data() } else { Ok(()) }
+        if syncs { file.fdatasync() } else { Ok(()) }
     };
     let (written, removed) = (write(), fs::remove_file(&path));
     Ok(written.and(removed).map_err(FileError::new("can't write", &path))?)

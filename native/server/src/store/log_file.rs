@@ -3,7 +3,7 @@
 //! would wait until a hundred megabytes of cached snapshot are on disk.
 
 use super::write_buffer::WriteBuffer;
-use crate::platform::file::{FileExt as _, HAS_HOLES};
+use crate::platform::file::{FileExt as _, HAS_HOLES, SyncExt as _};
 use crate::platform::page_cache;
 use crate::support::files;
 use std::fs::File;
@@ -105,7 +105,7 @@ impl LogFile {
                 Err(error) if is_unsupported(&error) => self.direct = None,
                 Err(error) if tail > 0 => {
                     // The first block has synced records, and its content on disk is now undefined.
-                    if let Err(again) = direct.write_all_at(&blocks[..BLOCK], start).and_then(|()| direct.sync_data()) {
+                    if let Err(again) = direct.write_all_at(&blocks[..BLOCK], start).and_then(|()| direct.fdatasync()) {
                         warn!("can't repair the block at byte {start} after a failed write: {again}");
                     }
                     return Err(error);
@@ -151,7 +151,7 @@ impl LogFile {
     /// # Errors
     /// The sync failed.
     pub fn sync(&self) -> io::Result<()> {
-        self.file.sync_data()
+        self.file.fdatasync()
     }
 
     /// Writes the pending bytes, ends the file after them and makes it durable.
@@ -161,7 +161,7 @@ impl LogFile {
     pub fn end(mut self) -> io::Result<()> {
         self.write_pending()?;
         self.file.set_len(self.written)?;
-        self.file.sync_all()
+        self.file.fsync()
     }
 
     /// Makes the file at least `size` bytes long. Disk space is only used for written parts.

@@ -3,7 +3,7 @@
 use super::dir::Dirs;
 use super::snapshots;
 use crate::config_file::StorageCfg;
-use crate::platform::file::{free_space, link_count};
+use crate::platform::file::{SyncExt as _, free_space, link_count};
 use crate::support::files::{self, FileError};
 use std::fs::File;
 use std::io;
@@ -75,7 +75,7 @@ fn free_in_steps(file: &File, path: &Path) -> io::Result<u64> {
     let steps = file.metadata()?.len().div_ceil(FREED_AT_ONCE);
     for step in (0..steps).rev() {
         file.set_len(step * FREED_AT_ONCE)?;
-        file.sync_all()?;
+        file.fsync()?;
     }
     Ok(steps)
 }

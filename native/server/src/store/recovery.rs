@@ -9,7 +9,7 @@ use super::log_index::{self, LogIndex};
 use super::snapshots::{self, SnapshotsError};
 use super::{install, log, pipeline, replaced_files};
 use crate::metrics::Metrics;
-use crate::platform::file::open_to_sync;
+use crate::platform::file::{SyncExt as _, open_to_sync};
 use crate::platform::page_cache;
 use crate::support::files::{self, FileError, ReadAhead};
 use bytes::Bytes;
@@ -240,7 +240,7 @@ fn make_durable(dirs: &Dirs) -> Result<(), FileError> {
     for dir in [&dirs.snapshots, &dirs.logs] {
         for (kind, path) in files::data_files(dir)? {
             let file = open_to_sync(&path).map_err(FileError::new("can't open", &path))?;
-            file.sync_all().map_err(FileError::new("can't sync", &path))?;
+            file.fsync().map_err(FileError::new("can't sync", &path))?;
             if let DataFile::Log(_) = kind {
                 page_cache::evict(&file).map_err(FileError::new("can't drop the page cache for", &path))?;
             }

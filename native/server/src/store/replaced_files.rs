@@ -5,7 +5,7 @@
 //! it is complete, and is then a data directory that `zebu backup --from` can read. It is only removed on request.
 
 use super::{dir_marker, epochs, log_index, purge, snapshots};
-use crate::platform::file::{FileExt as _, FileId, create_dirs, id_at, open_to_sync};
+use crate::platform::file::{FileExt as _, FileId, SyncExt as _, create_dirs, id_at, open_to_sync};
 use crate::support::files::{self, FileError};
 use std::collections::HashSet;
 use std::fs::{self, File};
@@ -126,7 +126,7 @@ fn place_in(folder: &Path, file: &Path) -> PathBuf {
 
 /// Not every file system has hard links.
 fn link_or_copy(from: &Path, to: &Path) -> io::Result<()> {
-    fs::hard_link(from, to).or_else(|_| fs::copy(from, to).and_then(|_| open_to_sync(to)?.sync_all()))
+    fs::hard_link(from, to).or_else(|_| fs::copy(from, to).and_then(|_| open_to_sync(to)?.fsync()))
 }
 
 /// Removes the preallocated zeros at the end of a log.

@@ -1,5 +1,6 @@
 //! File operations that are atomic and durable, so that a crash never leaves half a file.
 
+use crate::platform::file::SyncExt as _;
 use crate::platform::{self, page_cache};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufReader, Read as _, Write as _};
@@ -206,7 +207,7 @@ impl WholeFile {
 
     /// Syncs the file and gives it its name.
     pub fn commit(self) -> Result<(), FileError> {
-        self.file.sync_all().map_err(FileError::new("can't sync", &self.beside))?;
+        self.file.fsync().map_err(FileError::new("can't sync", &self.beside))?;
         rename(&self.beside, &self.path)
     }
 }

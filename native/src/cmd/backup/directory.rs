@@ -9,7 +9,7 @@ use zebu_core::disk::names;
 use zebu_core::disk::snapshot::SnapshotWriter;
 use zebu_core::tree::Tree;
 use zebu_server::config_file::{ConfigError, JavaArgs, ZooCfg};
-use zebu_server::platform::file::with_mode;
+use zebu_server::platform::file::{SyncExt as _, with_mode};
 use zebu_server::store::backup::{Backup, Consistency};
 use zebu_server::store::inspect::{Folders, NoData};
 use zebu_server::store::past_state::{self, PastState, PastStateError, Until};
@@ -102,5 +102,5 @@ fn write(tree: &Tree, mut file: File) -> io::Result<()> {
 
     // Apache's `restore` has no file name, so it takes the zxid from here.
     file.write_all(&SnapshotWriter::last_zxid(sum, tree.applied()))?;
-    file.sync_all()
+    file.fsync()
 }

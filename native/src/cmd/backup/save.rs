@@ -16,6 +16,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 use zebu_core::id::Zxid;
 use zebu_server::config_file::JavaArgs;
+use zebu_server::platform::file::SyncExt as _;
 use zebu_server::store::backup::{Backup, Consistency};
 use zebu_server::store::past_state::Until;
 use zebu_server::store::snapshots::Unusable;
@@ -172,7 +173,7 @@ async fn fetch(
     args: &Args,
 ) -> Result<Backup, SaveError> {
     client.snapshot(url, &mut file).await?;
-    file.sync_all().map_err(FileError::new("can't sync", partial))?;
+    file.fsync().map_err(FileError::new("can't sync", partial))?;
     let backup = Backup::open(partial)?;
     if backup.consistency == Consistency::Fuzzy && !args.allow_fuzzy {
         return Err(SaveError::Fuzzy);

@@ -12,6 +12,7 @@ use zebu_core::disk::names::{self, DataFile};
 use zebu_core::disk::txn_log::{LogEnd, LogScanner};
 use zebu_core::id::Zxid;
 use zebu_server::platform::dir_lock::DirLock;
+use zebu_server::platform::file::SyncExt as _;
 use zebu_server::store::{damage_marker, epochs, log, log_index};
 use zebu_server::support::files::{self, FileError, ReadAhead};
 
@@ -139,7 +140,7 @@ fn plan(path: &Path, after: Zxid) -> Result<Plan, Failed> {
 fn keep_copy(path: &Path, copy: &Path) -> Result<(), FileError> {
     let mut from = File::open(path).map_err(FileError::new("can't open", path))?;
     let mut to = files::create_like(copy, path).map_err(FileError::new("can't copy the file to", copy))?;
-    let written = std::io::copy(&mut from, &mut to).and_then(|_| to.sync_all());
+    let written = std::io::copy(&mut from, &mut to).and_then(|_| to.fsync());
     written.map_err(FileError::new("can't copy the file to", copy))?;
     files::sync_dir(copy.parent().unwrap_or(Path::new(".")))
 }

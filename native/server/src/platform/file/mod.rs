@@ -1,13 +1,12 @@
 //! Files and directories.
-//!
-//! `File::sync_all` and `File::sync_data` need no replacement: they call `fsync` and `fdatasync` on Linux,
-//! `F_FULLFSYNC` on macOS and `FlushFileBuffers` on Windows.
 
+mod sync;
 #[cfg(unix)]
 mod unix;
 #[cfg(windows)]
 mod windows;
 
+pub use sync::SyncExt;
 #[cfg(unix)]
 pub use unix::*;
 #[cfg(windows)]

@@ -1,6 +1,6 @@
 //! Files on Linux and macOS.
 
-use super::FileId;
+use super::{FileId, SyncExt as _};
 use std::ffi::OsStr;
 use std::fs::{DirBuilder, File, Metadata, OpenOptions, Permissions};
 use std::io;
@@ -16,7 +16,7 @@ pub const HAS_HOLES: bool = true;
 
 /// Makes the names in a directory durable.
 pub fn sync_dir(dir: &Path) -> io::Result<()> {
-    File::open(dir)?.sync_all()
+    File::open(dir)?.fsync()
 }
 
 /// Opens an existing file so that it can be synced.

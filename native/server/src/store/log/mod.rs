@@ -7,7 +7,7 @@ mod tests;
 use super::log_file::{self, LogFile};
 use super::write_buffer::{HUGE_PAGE, WriteBuffer};
 use super::{log_index, replaced_files, snapshots};
-use crate::platform::file::{FileExt as _, link_count};
+use crate::platform::file::{FileExt as _, SyncExt as _, link_count};
 use crate::support::entropy;
 use crate::support::files::{self, FileError, ReadAhead};
 use bytes::{Bytes, BytesMut};
@@ -353,7 +353,7 @@ pub fn cut(path: &Path, end: usize) -> Result<(), FileError> {
         file = open(path)?;
     }
 
-    file.set_len(end as u64).and_then(|()| file.sync_all()).map_err(FileError::new("can't truncate", path))?;
+    file.set_len(end as u64).and_then(|()| file.fsync()).map_err(FileError::new("can't truncate", path))?;
     write_seal(&file, end).map(drop).map_err(FileError::new("can't write the sync mark to", path))
 }
 
@@ -364,7 +364,7 @@ fn replace_by_copy(file: File, path: &Path, length: usize) -> Result<(), FileErr
     let beside = path.with_file_name("zebu.cut.tmp");
     let copied = files::create_temporary(&beside, path).and_then(|mut copy| {
         io::copy(&mut file.take(length as u64), &mut copy)?;
-        copy.sync_all()
+        copy.fsync()
     });
     copied.map_err(FileError::new("can't write", &beside))?;
     files::rename(&beside, path)
