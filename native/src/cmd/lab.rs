@@ -17,6 +17,7 @@ use std::process::ExitCode;
 use tokio::net::TcpListener;
 use zebu_core::client::HostPort;
 use zebu_core::stream::{self, Decoder};
+use zebu_server::platform::socket::check_free;
 use zebu_server::stream::Filter;
 use zebu_server::support::entropy;
 
@@ -105,7 +106,9 @@ async fn serve(mut args: Args) -> Result<(), Box<dyn Error>> {
     // On the machine of a server, 8080 belongs to its AdminServer.
     let port = if args.servers.is_empty() && args.data.is_empty() { 8080 } else { 8000 };
     let http = args.http.unwrap_or(SocketAddr::from(([127, 0, 0, 1], port)));
-    let listener = TcpListener::bind(http).await.map_err(|error| explain_port(http, "--http", &error))?;
+    let refused = |error| explain_port(http, "--http", &error);
+    check_free(http).map_err(refused)?;
+    let listener = TcpListener::bind(http).await.map_err(refused)?;
     if args.no_contents && args.data.is_empty() {
         args.filter.data_bytes = 0;
     }

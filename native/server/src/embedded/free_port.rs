@@ -1,8 +1,9 @@
 //! Finds free ports. Port 0 is not enough: members must know each other's ports in advance, and keep them over restarts.
 
+use crate::platform::socket::check_free;
 use crate::support::entropy;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
+use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::ops::Range;
 
 /// Below the ports that Linux, macOS and Windows give to outgoing connections.
@@ -23,7 +24,7 @@ impl FreePort {
 
         for port in PORTS.cycle().skip(first).take(PORTS.len()) {
             let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
-            match UdpSocket::bind(address).and_then(|lock| TcpListener::bind(address).map(|_| lock)) {
+            match UdpSocket::bind(address).and_then(|lock| check_free(address).map(|()| lock)) {
                 Ok(lock) => return Ok(FreePort { address, _lock: lock }),
                 Err(error) => failure = error,
             }

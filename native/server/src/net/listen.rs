@@ -1,6 +1,6 @@
 //! Opens ports and accepts connections.
 
-use crate::platform::socket::{allow_rebind, limit_silence};
+use crate::platform::socket::{allow_rebind, allowed_ports, limit_silence, system_service};
 use crate::support::addresses::IpPreference;
 use std::fmt;
 use std::future::poll_fn;
@@ -167,7 +167,7 @@ pub async fn listen(
             }
             Err(e) => {
                 let is_temporary = matches!(e.kind(), io::ErrorKind::AddrInUse | io::ErrorKind::AddrNotAvailable);
-                let (why, advice) = explain(&e, key);
+                let (why, advice) = explain(&e, port, key);
                 failed =
                     ListenError { advice, is_in_use: e.kind() == io::ErrorKind::AddrInUse, ..error(why, is_temporary) };
                 if failed.is_in_use {
@@ -232,10 +232,13 @@ pub fn tune(stream: &TcpStream, silence: Duration) {
 }
 
 /// What is wrong, and what to do.
-fn explain(error: &io::Error, key: &str) -> (String, String) {
+fn explain(error: &io::Error, port: u16, key: &str) -> (String, String) {
     match error.kind() {
         io::ErrorKind::AddrInUse => (
-            "another process uses this port (is this server already running?)".into(),
+            match system_service(port) {
+                Some(service) => format!("another process uses this port, usually {service}"),
+                None => "another process uses this port (is this server already running?)".into(),
+            },
             format!("stop that process, or change {key} in zoo.cfg"),
         ),
         io::ErrorKind::AddrNotAvailable => (
@@ -243,7 +246,7 @@ fn explain(error: &io::Error, key: &str) -> (String, String) {
             format!("correct {key} in zoo.cfg, or check that the file myid has this server's id"),
         ),
         io::ErrorKind::PermissionDenied => {
-            ("permission denied".into(), format!("choose a port above 1023 for {key} in zoo.cfg"))
+            ("permission denied".into(), format!("choose {} for {key} in zoo.cfg", allowed_ports(port)))
         }
         _ => (error.to_string(), format!("check {key} in zoo.cfg")),
     }

@@ -4,7 +4,45 @@
 use nix::sys::resource::{RLIM_INFINITY, Resource, getrlimit, setrlimit};
 use socket2::Socket;
 use std::io;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, TcpStream};
 use std::time::Duration;
+
+/// A listener on this machine accepts at once. Windows takes two seconds to report that there is none.
+const LOCAL_CONNECT_TIMEOUT: Duration = Duration::from_millis(50);
+
+/// Checks that this process can listen on an address, and would take no connections from another program.
+pub fn check_free(address: SocketAddr) -> io::Result<()> {
+    drop(TcpListener::bind(address)?);
+
+    // On macOS and Windows, the bind also succeeds beside a listener on all addresses.
+    if address.port() != 0 && has_listener(address) { Err(io::ErrorKind::AddrInUse.into()) } else { Ok(()) }
+}
+
+fn has_listener(mut address: SocketAddr) -> bool {
+    if address.ip().is_unspecified() {
+        address.set_ip(if address.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() });
+    }
+
+    // A socket that is given this very port connects to itself.
+    let own_end = TcpStream::connect_timeout(&address, LOCAL_CONNECT_TIMEOUT).and_then(|stream| stream.local_addr());
+    own_end.is_ok_and(|own_end| own_end != address)
+}
+
+/// Which port to choose after the system has denied this one.
+pub fn allowed_ports(denied: u16) -> &'static str {
+    if cfg!(windows) {
+        "a port that Windows has not reserved (see `netsh interface ipv4 show excludedportrange protocol=tcp`)"
+    } else if denied < 1024 {
+        "a port above 1023"
+    } else {
+        "a port that this system's security policy allows"
+    }
+}
+
+/// Who usually has a port that is in use, if the system itself does.
+pub fn system_service(port: u16) -> Option<&'static str> {
+    (cfg!(target_os = "macos") && [5000, 7000].contains(&port)).then_some("the AirPlay receiver of macOS")
+}
 
 /// Lets a listener use a port on which connections of an earlier process are still closing.
 pub fn allow_rebind(socket: &Socket) -> io::Result<()> {
@@ -57,4 +95,24 @@ pub fn raise_descriptor_limit() -> io::Result<()> {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_listener_on_the_same_port_is_found() {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        let address = listener.local_addr().unwrap();
+        assert!(has_listener(address));
+        assert!(has_listener((Ipv4Addr::UNSPECIFIED, address.port()).into()));
+        assert_eq!(check_free(address).unwrap_err().kind(), io::ErrorKind::AddrInUse);
+    }
+
+    #[test]
+    fn a_high_port_is_not_blamed_for_being_low() {
+        assert!(!allowed_ports(2181).contains("1023"));
+        assert_eq!(allowed_ports(80).contains("netsh"), cfg!(windows));
+    }
 }

@@ -3,10 +3,11 @@
 use std::fmt::Write as _;
 use std::fs;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use zebu_server::platform::file::free_space;
+use zebu_server::platform::socket::{allowed_ports, check_free};
 
 use zebu_core::client::HostPort;
 use zebu_core::id::ServerId;
@@ -71,7 +72,7 @@ impl ServerPlan {
     /// A message if another program has the port.
     pub fn free_admin_address(&self) -> Result<HostPort, String> {
         let address = local(self.admin_port);
-        TcpListener::bind(address).map_err(|error| explain_port(address, "--admin-port", &error))?;
+        check_free(address).map_err(|error| explain_port(address, "--admin-port", &error))?;
         Ok(HostPort { port: self.admin_port, ..self.client_address() })
     }
 
@@ -157,7 +158,7 @@ impl Plan {
     /// A message that names the first port that is in use and the option to change it.
     pub fn check_ports(&self) -> Result<(), String> {
         for (address, option) in self.ports() {
-            TcpListener::bind(address).map_err(|error| explain_port(address, option, &error))?;
+            check_free(address).map_err(|error| explain_port(address, option, &error))?;
         }
         Ok(())
     }
@@ -205,6 +206,11 @@ impl Plan {
             server.client.ip(),
             server.admin_port,
         );
+        // On macOS and Windows, the server could open the port beside the other program, and take its connections.
+        if server.free_admin_address().is_err() {
+            text.push_str("admin.enableServer=false\n");
+        }
+
         for peer in &self.servers {
             let (id, quorum, election) = (peer.id, peer.quorum_port, peer.election_port);
             // Writing to a String can't fail.
@@ -227,7 +233,7 @@ pub fn explain_port(address: SocketAddr, option: &str, error: &io::Error) -> Str
             )
         }
         io::ErrorKind::PermissionDenied => {
-            format!("no permission to listen on {address}; choose a port above 1023 with {option}")
+            format!("no permission to listen on {address}; choose {} with {option}", allowed_ports(address.port()))
         }
         _ => format!("can't listen on {address}: {error}; choose another address with {option}"),
     }
@@ -247,6 +253,7 @@ pub fn explain_file(path: &Path, error: &io::Error) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::net::TcpListener;
 
     fn plan(http: u16, clients: &str, quorum: u16, election: u16) -> Result<Plan, String> {
         let firsts = FirstPorts { quorum, election, admin: 8081 };
