@@ -6,6 +6,7 @@ use super::server_status::{ServerStatus, StatusError};
 use super::{four_letter_word, is_refusal};
 use parking_lot::Mutex;
 use serde_json::Value;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
@@ -15,7 +16,10 @@ use zebu_live::checkup::{self, Checkup};
 use zebu_live::health::Concern;
 use zebu_server::tls::ClientTls;
 
-/// An older Zebu logs a warning for a word that it doesn't know. So it is asked again only after this time.
+/// For so long, a status is only asked for at the client port. A silent server then takes one timeout, not two.
+const CLIENT_PORT_FIRST: Duration = Duration::from_millis(500);
+
+/// Zebu 0.1.0 logs a warning for a word that it doesn't know. So it is asked again only after this time.
 const ASK_AGAIN: Duration = Duration::from_secs(600);
 
 /// The ports of a server, as far as they are known.
@@ -65,27 +69,24 @@ impl Contact {
 
     /// Tries both ports, and takes the answer that says most. `None` if no port is known.
     pub async fn status(&self, limit: Duration) -> Option<Result<ServerStatus, StatusError>> {
-        let mut failures = Vec::new();
-        if let Some(address) = self.client.clone() {
-            match ServerStatus::ask_briefly(address, self.tls.clone(), limit).await {
-                Ok(status) => return Some(Ok(status)),
-                Err(error) => failures.push(error),
-            }
-        }
-        if let Some(admin) = &self.admin {
-            match admin.status(limit).await {
-                Ok(status) => return Some(Ok(status)),
-                Err(error) => failures.push(error),
-            }
-        }
-
-        let worth = |error: &StatusError| match error {
-            StatusError::NotServing => 3,
-            StatusError::NotAllowed => 2,
-            StatusError::Connect(error) if is_refusal(error) => 0,
-            StatusError::Connect(_) | StatusError::Timeout | StatusError::NoAnswer | StatusError::Unexpected => 1,
+        let mut at_client_port =
+            pin!(async { Some(ServerStatus::ask_briefly(self.client.clone()?, self.tls.clone(), limit).await) });
+        let at_admin_port = async { Some(self.admin.as_ref()?.status(limit).await) };
+        let (first, second) = match timeout(CLIENT_PORT_FIRST, &mut at_client_port).await {
+            Ok(Some(Ok(status))) => return Some(Ok(status)),
+            Ok(failure) => (failure, at_admin_port.await),
+            Err(_) => tokio::join!(at_client_port, at_admin_port),
         };
-        failures.into_iter().max_by_key(worth).map(Err)
+
+        let worth = |answer: &Result<ServerStatus, StatusError>| match answer {
+            Ok(_) => 4,
+            Err(StatusError::NotServing) => 3,
+            Err(StatusError::NotAllowed) => 2,
+            Err(StatusError::Connect(error)) if is_refusal(error) => 0,
+            Err(StatusError::Connect(_) | StatusError::Timeout | StatusError::NoAnswer | StatusError::Unexpected) => 1,
+        };
+        // Of two equal answers, the last counts.
+        second.into_iter().chain(first).max_by_key(worth)
     }
 
     /// Has a server with this status check itself. `None` if it is Apache's, or an older Zebu.

@@ -1,15 +1,21 @@
 //! Connections to a server, and questions that need no session.
 
+use std::collections::VecDeque;
 use std::io;
+use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::TcpStream;
+use tokio::task::JoinSet;
 use tokio::time::timeout;
 use zebu_core::client::{ConnectError, HostPort};
 use zebu_server::tls::ClientTls;
 
 /// How long a server may take to respond whether it has a quorum.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// How long one address of a host is tried alone.
+const NEXT_ADDRESS_DELAY: Duration = Duration::from_millis(250);
 
 /// The longest accepted response to a four-letter word.
 const MAX_WORD_RESPONSE: u64 = 1 << 20;
@@ -31,9 +37,11 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 pub async fn dial(host: HostPort, tls: Option<ClientTls>) -> Result<Box<dyn Stream>, ConnectError> {
     let unknown = |error: io::Error| ConnectError::Unreachable(format!("unknown host ({error})"));
     let addresses = tokio::net::lookup_host((host.host.as_str(), host.port)).await.map_err(unknown)?;
+    let mut attempts = Attempts { waiting: addresses.collect(), running: JoinSet::new() };
+
     let mut last = ConnectError::Unreachable("the host name does not resolve to an IP address".into());
-    for address in addresses {
-        match TcpStream::connect(address).await {
+    while let Some(attempt) = attempts.next().await {
+        match attempt {
             Ok(stream) => {
                 stream.set_nodelay(true).map_err(|error| ConnectError::Broken(error.to_string()))?;
                 let Some(tls) = &tls else { return Ok(Box::new(stream)) };
@@ -49,6 +57,26 @@ pub async fn dial(host: HostPort, tls: Option<ClientTls>) -> Result<Box<dyn Stre
         }
     }
     Err(last)
+}
+
+/// Tries the addresses of a host in order. A slow one doesn't hold up the next, as in RFC 8305.
+struct Attempts {
+    waiting: VecDeque<SocketAddr>,
+    running: JoinSet<io::Result<TcpStream>>,
+}
+
+impl Attempts {
+    /// The result of the next attempt that ends. `None` after the last one.
+    async fn next(&mut self) -> Option<io::Result<TcpStream>> {
+        let ended = loop {
+            let Some(address) = self.waiting.pop_front() else { break self.running.join_next().await };
+            self.running.spawn(TcpStream::connect(address));
+            if let Ok(ended) = timeout(NEXT_ADDRESS_DELAY, self.running.join_next()).await {
+                break ended;
+            }
+        };
+        Some(ended?.unwrap_or_else(|error| Err(error.into())))
+    }
 }
 
 /// Whether the machine has answered that nothing listens on the port.
@@ -113,5 +141,25 @@ async fn ask_word(host: HostPort, tls: Option<ClientTls>, word: &str, most: u64)
         // Some servers close the connection without the end that TCP or TLS expects.
         Err(error) if response.is_empty() => Err(ConnectError::Broken(error.to_string())),
         _ => Ok(String::from_utf8_lossy(&response).into_owned()),
+    }
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+    use tokio::net::{TcpListener, TcpSocket};
+
+    #[tokio::test]
+    async fn a_silent_address_does_not_hide_the_next() {
+        // Linux doesn't answer while a listener's queue is full.
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let full = socket.listen(0).unwrap();
+        let _queued = TcpStream::connect(full.local_addr().unwrap()).await.unwrap();
+        let open = TcpListener::bind("127.0.0.1:0").await.unwrap();
+
+        let waiting = [&full, &open].map(|listener| listener.local_addr().unwrap()).into();
+        let stream = Attempts { waiting, running: JoinSet::new() }.next().await.unwrap().unwrap();
+        assert_eq!(stream.peer_addr().unwrap(), open.local_addr().unwrap());
     }
 }

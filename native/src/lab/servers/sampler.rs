@@ -17,6 +17,10 @@ use zebu_server::support::clock::wall_millis;
 /// How long a server may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(2);
 
+/// The same for its status. Only a refusal shows that a server is stopped, and Windows reports one after a little more
+/// than two seconds.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
+
 /// How long a follower's sample waits for that of the leader.
 const WAIT_FOR_LEADER: Duration = Duration::from_millis(100);
 
@@ -92,7 +96,7 @@ async fn update_journals(remote: &Remote, asked: &Asked, uncommitted: Option<i64
 /// Returns the status without what the lab itself causes, and a leader's uncommitted proposals.
 async fn ask(servers: &Servers, remote: &Remote) -> (Asked, Option<i64>) {
     let contact = remote.contact();
-    let mut status = match contact.status(TIMEOUT).await {
+    let mut status = match contact.status(STATUS_TIMEOUT).await {
         Some(Ok(status)) => status,
         failure => return (failure, None),
     };
