@@ -51,6 +51,8 @@ pub(super) struct Facts {
     pub is_streaming: bool,
     /// Whether its AdminServer has answered a command for Live; `None` until it was asked.
     pub has_live_commands: Option<bool>,
+    /// Whether it has shown that it lacks Zebu's commands. Apache 3.9 logs a warning for each command that it doesn't know.
+    pub is_apache: bool,
     pub lacks_checkup: Arc<Mutex<Option<Instant>>>,
     pub seen: Seen,
     pub leads: bool,
@@ -97,6 +99,11 @@ impl Remote {
     /// Whether [`Remote::command`] works. Otherwise it is an Apache server or an old one, or refuses the user.
     pub fn has_live_commands(&self) -> bool {
         self.facts.lock().has_live_commands == Some(true)
+    }
+
+    /// Whether it is Apache's server, which should not be asked for Zebu's commands again.
+    pub(super) fn is_apache(&self) -> bool {
+        self.facts.lock().is_apache
     }
 
     /// Its ports, as far as they are known.

@@ -73,13 +73,22 @@ fn report(servers: &Servers, remote: &Remote, observation: Observation, members:
 
 /// Fetches the server's journal. If it has none, the sample has to do.
 async fn update_journals(remote: &Remote, asked: &Asked, uncommitted: Option<i64>, at_ms: i64) {
+    if let Some(Ok(status)) = asked {
+        remote.facts.lock().is_apache = !status.is_zebu();
+    }
+
     let is_answering = !matches!(seen(asked), Seen::Nothing | Seen::Down | Seen::Silent);
-    if let Some(admin) = remote.admin().filter(|_| is_answering) {
+    if remote.is_apache() {
+        remote.facts.lock().has_live_commands = Some(false);
+    } else if let Some(admin) = remote.admin().filter(|_| is_answering) {
         let query = remote.journals.lock().query();
         let answer = admin.ask(&format!("incidents?{query}"), TIMEOUT).await;
         // One late answer doesn't make it another kind of server.
         if !matches!(answer, Err(AdminError::Timeout)) {
-            remote.facts.lock().has_live_commands = Some(answer.is_ok());
+            let mut facts = remote.facts.lock();
+            facts.has_live_commands = Some(answer.is_ok());
+            // Without a quorum, a server doesn't tell its version.
+            facts.is_apache = !matches!(asked, Some(Ok(_))) && matches!(answer, Err(AdminError::UnknownCommand));
         }
         answer.into_iter().for_each(|journal| remote.journals.lock().add(journal, wall_millis()));
     }
@@ -88,7 +97,7 @@ async fn update_journals(remote: &Remote, asked: &Asked, uncommitted: Option<i64
     if seen(asked) == Seen::Down {
         // It may come back as another program.
         let mut facts = remote.facts.lock();
-        (facts.has_live_commands, facts.lacks_checkup) = (Some(false), Arc::default());
+        (facts.has_live_commands, facts.is_apache, facts.lacks_checkup) = (Some(false), false, Arc::default());
     }
     remote.sampled.lock().add(asked, uncommitted, at_ms, has_own);
 }

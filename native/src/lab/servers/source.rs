@@ -28,6 +28,9 @@ const SILENCE: Duration = Duration::from_secs(3);
 /// After this time without a step, a new connection is tried. The server's machine may have been restarted.
 const DEAD: Duration = Duration::from_secs(30);
 
+/// After this time, an AdminServer that has no stream and doesn't tell who it is gets asked again.
+const ASK_AGAIN: Duration = Duration::from_secs(60);
+
 /// Why there is no stream.
 #[derive(Debug, thiserror::Error)]
 enum SourceError {
@@ -91,6 +94,8 @@ struct Known {
     /// It has told its id, so its sampler says from now on whether it is down.
     is_identified: bool,
     members: Option<String>,
+    /// When it has answered that it has no event stream, if that was its last answer.
+    not_found_at: Option<std::time::Instant>,
 }
 
 impl Source {
@@ -99,7 +104,8 @@ impl Source {
     pub async fn follow(self) {
         let mut known = Known { is_identified: self.guess.is_some(), ..Known::default() };
         loop {
-            let Err(error) = self.read(&mut known).await;
+            let Err(error) =
+                if self.lacks_stream(&known) { Err(SourceError::NotFound) } else { self.read(&mut known).await };
             if !matches!(error, SourceError::Silent | SourceError::Replaced) {
                 self.end_stream(&mut known);
             }
@@ -126,6 +132,17 @@ impl Source {
             };
             self.warn(problem.map(|problem| problem.to_string()));
             sleep(Duration::from_millis(if is_down { 100 } else { 2000 })).await;
+        }
+    }
+
+    /// Whether asking for the stream again would only put a warning into the log of Apache's server.
+    fn lacks_stream(&self, known: &Known) -> bool {
+        let Some(refused) = known.not_found_at else { return false };
+        let is_here = |remote: &Arc<Remote>| remote.admin().is_some_and(|admin| admin.address == self.address);
+
+        match self.servers.remotes().into_iter().find(is_here) {
+            Some(remote) => remote.is_apache(),
+            None => self.guess.is_none() && refused.elapsed() < ASK_AGAIN,
         }
     }
 
@@ -220,7 +237,10 @@ impl Source {
     }
 
     async fn read(&self, known: &mut Known) -> Result<std::convert::Infallible, SourceError> {
-        let mut stream = timeout(CONNECT_TIMEOUT, self.open()).await.map_err(|_| SourceError::Silent)??;
+        let opened = timeout(CONNECT_TIMEOUT, self.open()).await.unwrap_or(Err(SourceError::Silent));
+        known.not_found_at = matches!(opened, Err(SourceError::NotFound)).then(std::time::Instant::now);
+        let mut stream = opened?;
+
         if let Some(remote) = &known.running {
             self.collector().report(remote.id, vec![Item::Gap]);
         }
