@@ -134,7 +134,10 @@ impl Contact {
     pub async fn installation(&self, limit: Duration) -> Result<(Option<Ensemble>, bool), Concern> {
         if let (Some(admin), Some(sizes)) = (&self.admin, self.command("dirs", limit).await) {
             let identity = Identity::at_admin_port(admin, limit).await.map_err(|_| Concern::NoAnswer)?;
-            return Ok((identity.members, ["datadir_size", "logdir_size"].iter().all(|name| sizes[name] != 0)));
+            // With weights, a majority of the voters may be no quorum.
+            if !identity.has_only_voters {
+                return Ok((identity.members, ["datadir_size", "logdir_size"].iter().all(|name| sizes[name] != 0)));
+            }
         }
 
         let (conf, address) = (self.word("conf", limit).await?, self.client.as_ref().ok_or(Concern::NotFound)?);

@@ -30,6 +30,8 @@ pub struct Identity {
     /// Its timeouts, if it tells them.
     pub timeouts: Option<Timeouts>,
     pub is_standalone: bool,
+    /// Whether `members` may lack observers, groups and weights. An AdminServer doesn't show a dynamic configuration file.
+    pub has_only_voters: bool,
 }
 
 /// The id of a standalone server in its sessions and its event stream, unless it has a `server.N` line. `conf` says 0.
@@ -92,6 +94,7 @@ impl Identity {
             client_port: None,
             timeouts: timeouts_in(conf),
             is_standalone: !conf.contains("membership:"),
+            has_only_voters: false,
         })
     }
 
@@ -121,6 +124,7 @@ impl Identity {
             client_port: None,
             timeouts: None,
             is_standalone: config.trim().is_empty(),
+            has_only_voters: false,
         })
     }
 
@@ -147,7 +151,9 @@ impl Identity {
         };
         let client_port = client_port.try_into().ok().filter(|port| *port > 0);
         let is_standalone = view["current_config"].as_object().is_some_and(|voters| voters.is_empty());
-        let identity = Identity { id, members, client_port, timeouts: timeouts_in(file), is_standalone };
+        let has_only_voters = !is_standalone && has_dynamic_members(file);
+        let identity =
+            Identity { id, members, client_port, timeouts: timeouts_in(file), is_standalone, has_only_voters };
         if !is_standalone {
             return Ok(identity);
         }
@@ -159,6 +165,10 @@ impl Identity {
         let id = checkup.map_or(self.id, |checkup| checkup.server);
         Identity { id, members: Some(alone(id, address)), ..self }
     }
+}
+
+fn has_dynamic_members(file: &str) -> bool {
+    file.lines().any(|line| line.trim_start().starts_with("dynamicConfigFile"))
 }
 
 fn setting<T: FromStr>(text: &str, key: &str) -> Option<T> {
@@ -275,5 +285,11 @@ mod tests {
 
         let expected = "server.1=zk1:2888:3888\nserver.2=10.0.0.2:2888:3888\nserver.3=zk3:2888:3888:observer\ngroup.1=1:2\nweight.1=2";
         assert_eq!(members_of(view.as_object().unwrap(), file), Ensemble::parse(expected).ok());
+    }
+
+    #[test]
+    fn a_dynamic_file_is_noticed_unless_it_is_a_comment() {
+        assert!(has_dynamic_members("tickTime=2000\r\n dynamicConfigFile=/conf/zoo.cfg.dynamic.1\r\n"));
+        assert!(!has_dynamic_members("#dynamicConfigFile=x\nserver.1=a:1:2\n"));
     }
 }
