@@ -1,7 +1,8 @@
-// Keeps the lab for the time without a network: what was loaded once is there again. Names with a hash of their content
-// never change; everything else is asked for first and taken from the store only when the host fails.
+// Keeps the lab for the time without a network. The page stores its files; this script only answers with them. Names with
+// a hash of their content never change. The page and its fonts are taken from the store only when the host fails.
 const STORE = 'zebu-lab';
-const HASHED = /\.[0-9a-f]{16}\.(js|wasm|css|txt)$/;
+const HASHED = /^[\w-]+\.[0-9a-f]{16}\.(js|wasm|css|txt)$/;
+const FONT = /^fonts\/[\w-]+\.woff2$/;
 const PAGE = self.registration.scope;
 // How long a host may be silent before the kept file is used.
 const PATIENCE_MS = 5000;
@@ -16,14 +17,8 @@ function nameOf(request) {
 }
 
 async function fresh(request) {
-  const store = await caches.open(STORE);
-  const name = nameOf(request);
-  const copy = await store.match(name);
-  const asked = fetch(request).then(async (answer) => {
-    // The page stores itself once all its files are there. A full store must not cost the answer.
-    if (answer.ok && name !== PAGE) await store.put(name, answer.clone()).catch(console.warn);
-    return answer;
-  });
+  const copy = await (await caches.open(STORE)).match(nameOf(request));
+  const asked = fetch(request);
   if (!copy) return asked;
 
   const silence = new Promise((done) => setTimeout(done, PATIENCE_MS, copy));
@@ -32,14 +27,29 @@ async function fresh(request) {
 }
 
 async function kept(request) {
-  return (await (await caches.open(STORE)).match(request)) ?? fresh(request);
+  return (await (await caches.open(STORE)).match(request)) ?? fetch(request);
+}
+
+// On this machine, another page at the lab's address means that another program has the port now.
+async function leaveIfReplaced(answer) {
+  if (!['localhost', '127.0.0.1', '[::1]'].includes(self.location.hostname)) return;
+  if ((await answer.clone().text()).includes(`'${STORE}'`)) return;
+  await caches.open(STORE).then((store) => store.delete(PAGE));
+  await self.registration.unregister();
 }
 
 self.addEventListener('fetch', (event) => {
   const { request } = event;
-  const url = new URL(request.url);
-  if (request.method !== 'GET' || url.origin !== self.location.origin) return;
-  // The events of real servers are never kept.
-  if (request.headers.has('zebu-lab')) return;
-  event.respondWith(HASHED.test(url.pathname) ? kept(request) : fresh(request));
+  const name = nameOf(request);
+  if (request.method !== 'GET' || !name.startsWith(PAGE)) return;
+
+  // All other addresses belong to real servers, or to the next program on this port.
+  const file = name.slice(PAGE.length);
+  if (HASHED.test(file)) event.respondWith(kept(request));
+  if (FONT.test(file)) event.respondWith(fresh(request));
+  if (file === '') {
+    const answer = fresh(request);
+    event.waitUntil(answer.then(leaveIfReplaced));
+    event.respondWith(answer);
+  }
 });

@@ -13,6 +13,7 @@ async function changingHost(context) {
   const host = { version: 1, failing: undefined, offline: false };
   const server = createServer(async (request, response) => {
     if (host.offline) return request.socket.destroy();
+    if (host.otherProgram) return response.writeHead(200, { 'content-type': 'text/plain' }).end('another program');
     if (host.failing?.test(request.url)) return response.writeHead(503).end('busy');
 
     try {
@@ -57,4 +58,22 @@ test('the offline copy is the newest whole version', async (context) => {
   assert.equal(await versionAt(''), 2);
   host.offline = true;
   assert.equal(await versionAt('index.html?from=course'), 2);
+});
+
+test('the next program on the port is not answered for', async (context) => {
+  const host = await changingHost(context);
+  const page = await newPage(on.browser);
+  await page.goto(`${host.url}#/?paused`);
+  await page.waitForFunction(() => document.documentElement.dataset.kept);
+
+  for (const path of ['commands/ruok', '']) {
+    Object.assign(host, { otherProgram: true, offline: false });
+    await page.goto(`${host.url}${path}`);
+    assert.equal(await page.locator('body').innerText(), 'another program');
+    const workers = () => page.evaluate(async () => (await navigator.serviceWorker.getRegistrations()).length);
+    while (path === '' && (await workers()) > 0) await page.waitForTimeout(50);
+
+    host.offline = true;
+    await assert.rejects(page.reload(), /net::ERR/);
+  }
 });
