@@ -38,6 +38,8 @@ enum Command {
     Migrate(cmd::migrate::Args),
     /// Run a local ensemble of three servers and the web lab.
     Demo(cmd::demo::Args),
+    /// Run temporary servers on free ports for the tests of another program, and print their addresses as JSON.
+    Ensemble(cmd::ensemble::Args),
     /// Serve the web lab, which can also show running servers, a recording or a data directory.
     Lab(Box<cmd::lab::Args>),
     /// Simulate every failure of your ensemble, and report which it survives and how long writes stop.
@@ -86,7 +88,7 @@ enum Command {
 impl Command {
     fn handles_signals(&self) -> bool {
         match self {
-            Command::Serve(_) | Command::Demo(_) => true,
+            Command::Serve(_) | Command::Demo(_) | Command::Ensemble(_) => true,
             #[cfg(feature = "tools")]
             Command::Recipe(_) => true,
             _ => false,
@@ -112,6 +114,7 @@ fn run() -> ExitCode {
         Command::Serve(args) => cmd::serve::run(args, cli.log.as_deref()),
         Command::Migrate(args) => cmd::migrate::run(args),
         Command::Demo(args) => cmd::demo::run(args),
+        Command::Ensemble(args) => cmd::ensemble::run(args, cli.log.as_deref()),
         Command::Lab(args) => cmd::lab::run(*args),
         #[cfg(feature = "tools")]
         Command::Explore(args) => cmd::explore::run(&args),

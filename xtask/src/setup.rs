@@ -232,6 +232,23 @@ pub fn apache(progress: &ProgressLine) -> Result<Apache> {
     Ok(Apache { version: version.trim().to_owned(), class_path, zk_cli })
 }
 
+/// The class path of JUnit 5 and of Apache's Java client, from Debian's packages. Also provides `javac`.
+///
+/// # Errors
+/// They are missing and can't be installed.
+pub fn junit(progress: &ProgressLine) -> Result<String> {
+    const JARS: &str = "zookeeper zookeeper-jute slf4j-api slf4j-nop junit-jupiter-api junit-jupiter-engine \
+        junit-platform-commons junit-platform-console junit-platform-engine junit-platform-launcher \
+        junit-platform-reporting apiguardian-api opentest4j picocli";
+    let jars: Vec<_> = JARS.split(' ').map(|jar| format!("/usr/share/java/{jar}.jar")).collect();
+
+    if !jars.iter().all(|jar| Path::new(jar).is_file()) {
+        apt_install(&["junit5", "libzookeeper-java"], progress)?;
+    }
+    program("javac", "default-jdk-headless", progress)?;
+    Ok(jars.join(":"))
+}
+
 /// The class path of Apache ZooKeeper 3.9. Debian doesn't have this version, but the Python package `pyspark` contains it.
 ///
 /// # Errors

@@ -6,6 +6,7 @@ pub mod bench;
 pub mod cli;
 pub mod demo;
 pub mod disk;
+pub mod ensemble;
 #[cfg(feature = "tools")]
 mod exhaustive;
 #[cfg(feature = "tools")]

@@ -28,7 +28,7 @@ pub struct Args {
 
 /// Runs the server until it is stopped. `log` is the log filter of the command line.
 pub fn run(args: Args, log: Option<&str>) -> ExitCode {
-    if let Err(what) = start_log(log) {
+    if let Err(what) = start_log(log, "info") {
         say_error!("zebu: {what}");
         return ExitCode::from(2);
     }
@@ -48,9 +48,9 @@ pub fn run(args: Args, log: Option<&str>) -> ExitCode {
 ///
 /// # Errors
 /// The filter is invalid.
-pub fn start_log(filter: Option<&str>) -> Result<(), String> {
+pub fn start_log(filter: Option<&str>, default: &str) -> Result<(), String> {
     let from_env = std::env::var("RUST_LOG").ok().filter(|v| !v.is_empty());
-    let wanted = filter.map(String::from).or(from_env).unwrap_or_else(|| "info".into());
+    let wanted = filter.map(String::from).or(from_env).unwrap_or_else(|| default.into());
     let filter = EnvFilter::try_new(&wanted).map_err(|e| {
         format!("invalid log filter {wanted:?} ({e}); examples: info, debug, zebu=debug (set with --log or RUST_LOG)")
     })?;

@@ -88,6 +88,11 @@ const TESTS: &[Stage] = &[
         run: |p| on_linux(processes::kazoo, p),
     },
     Stage {
+        name: "examples",
+        about: "the manual's examples for pytest and JUnit",
+        run: |p| on_linux(processes::examples, p),
+    },
+    Stage {
         name: "faults",
         about: "server processes with a minute of random faults",
         run: |p| on_linux(compat::quick_faults, p),

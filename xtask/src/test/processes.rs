@@ -51,6 +51,16 @@ pub(super) fn kazoo(progress: &ProgressLine) -> Result<Outcome> {
     Ok(outcome)
 }
 
+pub(super) fn examples(progress: &ProgressLine) -> Result<Outcome> {
+    let (python, class_path) = (setup::python(progress)?, setup::junit(progress)?);
+    let report = new_report("examples")?;
+
+    let mut command = Command::new(python);
+    command.args(["-B", "-m", "pytest", "-p", "no:cacheprovider", "native/tests/examples", "--junit-xml"]).arg(&report);
+    command.env("ZEBU", zebu_or(program, progress)?).env("JUNIT_CLASS_PATH", class_path);
+    run_and_count(&mut command, &report, progress)
+}
+
 pub(super) fn browser(progress: &ProgressLine) -> Result<Outcome> {
     let (chromium, tools, python) =
         (setup::chromium(progress)?, setup::node_tools(progress)?, setup::python(progress)?);
@@ -85,13 +95,7 @@ fn in_two_turns(
     let run = |name: &str, files: Vec<String>, workers| -> Result<Outcome> {
         let report = new_report(name)?;
         let mut command = runner(workers, &report);
-        command.current_dir(root()).args(files.iter().map(|file| format!("{folder}/{file}")));
-        let finished = run::capture(&mut command, progress, COMMAND_TIMEOUT)?;
-
-        // A runner that has written no report has counted nothing, which is a failure.
-        let (count, skipped) = fs::read_to_string(&report).map(|report| count::junit(&report)).unwrap_or_default();
-        let count = Count::of_run(count, finished.status.success());
-        Ok(Outcome { count, output: skipped + if count.failed > 0 { count::failures(&finished.output) } else { "" } })
+        run_and_count(command.args(files.iter().map(|file| format!("{folder}/{file}"))), &report, progress)
     };
 
     let files = walk(&root().join(folder))?.into_iter().filter(|name| is_test(name));
@@ -102,6 +106,16 @@ fn in_two_turns(
     let _machine = stage::alone();
     outcome.add(run(&format!("{stage}-alone"), alone, 1)?);
     Ok(outcome)
+}
+
+/// Runs a command that writes a JUnit report to `report`.
+fn run_and_count(command: &mut Command, report: &Path, progress: &ProgressLine) -> Result<Outcome> {
+    let finished = run::capture(command.current_dir(root()), progress, COMMAND_TIMEOUT)?;
+
+    // A runner that has written no report has counted nothing, which is a failure.
+    let (count, skipped) = fs::read_to_string(report).map(|report| count::junit(&report)).unwrap_or_default();
+    let count = Count::of_run(count, finished.status.success());
+    Ok(Outcome { count, output: skipped + if count.failed > 0 { count::failures(&finished.output) } else { "" } })
 }
 
 /// The place of a report with the time of each test. That of an earlier run is removed.

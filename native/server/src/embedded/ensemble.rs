@@ -31,6 +31,11 @@ impl Ensemble {
         Ok(self.members[self.index(id)?].client.address())
     }
 
+    /// Whether a server has not been stopped.
+    pub fn is_running(&self, id: usize) -> Result<bool, Error> {
+        Ok(self.members[self.index(id)?].server.is_some())
+    }
+
     /// Waits until all running servers serve clients under one leader, for at most a minute. Returns the leader's id.
     ///
     /// If the running servers are no quorum, the result is [`Error::NoQuorum`] at once.

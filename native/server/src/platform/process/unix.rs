@@ -2,7 +2,8 @@
 
 use super::Signal;
 use nix::sys::signal::{self, SIGCONT, SIGKILL, SIGSTOP, SIGTERM};
-use nix::unistd::Pid;
+use nix::sys::stat::{fstat, stat};
+use nix::unistd::{Pid, getppid};
 use std::ffi::OsString;
 use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
 use std::process::{Command, ExitCode, ExitStatus};
@@ -11,6 +12,27 @@ use std::{env, io};
 /// Runs the program on the main thread, whose stack is large enough.
 pub fn run_main(main: fn() -> ExitCode) -> ExitCode {
     main()
+}
+
+/// The process that has started this one.
+pub struct Parent(Pid);
+
+impl Parent {
+    /// Call this early: an orphan gets another parent.
+    pub fn find() -> io::Result<Parent> {
+        Ok(Parent(getppid()))
+    }
+
+    /// Whether it has not ended.
+    pub fn is_running(&self) -> bool {
+        getppid() == self.0
+    }
+}
+
+/// Whether standard input is the null device.
+pub fn has_null_input() -> bool {
+    let files = fstat(io::stdin()).ok().zip(stat("/dev/null").ok());
+    files.is_some_and(|(input, null)| input.st_rdev == null.st_rdev)
 }
 
 /// Sends a signal.

@@ -1,9 +1,11 @@
 //! Processes on Windows.
 
 use super::Signal;
+use std::io::IsTerminal as _;
 use std::os::windows::process::CommandExt as _;
 use std::process::{Command, ExitCode, ExitStatus};
 use std::{io, panic, thread};
+use sysinfo::{Pid, ProcessRefreshKind, ProcessesToUpdate, System};
 use windows_sys::Win32::System::Threading::CREATE_NEW_PROCESS_GROUP;
 
 /// Runs the program with 8 MiB of stack, as on other systems. The main thread has only 1 MiB.
@@ -13,6 +15,34 @@ pub fn run_main(main: fn() -> ExitCode) -> ExitCode {
         // The small stack is enough for most commands.
         Err(_) => main(),
     }
+}
+
+/// The process that has started this one, if it is known.
+pub struct Parent(Option<Pid>);
+
+impl Parent {
+    /// Call this early: a later process may get the same id.
+    pub fn find() -> io::Result<Parent> {
+        let own = Pid::from_u32(std::process::id());
+        Ok(Parent(look_up(own)?.process(own).and_then(|process| process.parent())))
+    }
+
+    /// Whether it is not known to have ended.
+    pub fn is_running(&self) -> bool {
+        self.0.is_none_or(|pid| look_up(pid).ok().is_none_or(|system| system.process(pid).is_some()))
+    }
+}
+
+fn look_up(pid: Pid) -> io::Result<System> {
+    let mut system = System::new().map_err(io::Error::other)?;
+    system.refresh_processes_specifics(ProcessesToUpdate::Some(&[pid]), false, ProcessRefreshKind::nothing());
+    Ok(system)
+}
+
+/// Whether standard input is the null device.
+pub fn has_null_input() -> bool {
+    let kind = winapi_util::file::typ(winapi_util::HandleRef::stdin());
+    kind.is_ok_and(|kind| kind.is_char()) && !io::stdin().is_terminal()
 }
 
 /// Kills a process. Every other signal fails with [`io::ErrorKind::Unsupported`].
