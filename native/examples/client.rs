@@ -1,7 +1,7 @@
 //! A small ZooKeeper client: creates a znode, changes it and deletes it.
 //!
 //! `zebu_core::client` knows the protocol but has no sockets. This program connects it to one server, with a blocking
-//! socket and without reconnecting. `native/src/client/` is a complete client.
+//! socket and without reconnecting. `native/commands/src/client/` is a complete client.
 //!
 //! Start a server, for example with `cargo xtask demo`, then run `cargo run -p zebu --example client -- 127.0.0.1:2181`.
 

@@ -1,7 +1,10 @@
 //! Provides the build time, which `srvr` and recordings show.
 
 use std::env;
+use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
+
+const PROTOCOL: &str = "../../core/protocol/src";
 
 fn main() {
     // For reproducible builds.
@@ -11,5 +14,8 @@ fn main() {
 
     println!("cargo::rerun-if-env-changed=SOURCE_DATE_EPOCH");
     println!("cargo::rerun-if-changed=src");
-    println!("cargo::rerun-if-changed=../../core/protocol/src");
+    // A packaged crate lacks it, and Cargo would then run this script every time.
+    if Path::new(PROTOCOL).is_dir() {
+        println!("cargo::rerun-if-changed={PROTOCOL}");
+    }
 }

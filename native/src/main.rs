@@ -1,144 +1,22 @@
-//! The `zebu` binary. Each subcommand has its own file in `cmd/`.
+//! The program `zebu`. Its commands are in a library, which can be compiled while the lab is still being built.
 
-// Without TLS, its settings are still parsed, so that they can be refused.
-#![cfg_attr(not(feature = "tls"), allow(dead_code, unused_imports))]
-
-mod client;
-mod cmd;
-mod lab;
-mod output;
-
+use rust_embed::RustEmbed;
 use std::process::ExitCode;
+use zebu_commands::Build;
 
-use clap::{CommandFactory as _, Parser, Subcommand};
+// `Dist`, `SCENARIOS` and `SCENARIO_MESSAGES`. The build script knows their folders.
+include!(concat!(env!("OUT_DIR"), "/bundled.rs"));
 
 /// Memory is often freed by another thread than the one that allocated it: the log and the tree keep what a connection
 /// read. The system's allocator takes locks in that case.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// A ZooKeeper-compatible server, client and simulator.
-#[derive(Debug, Parser)]
-#[command(name = "zebu", version, propagate_version = true)]
-struct Cli {
-    /// Log filter, for example `debug` or `zebu=debug,warn` [env: RUST_LOG] [default: info]
-    #[arg(long, global = true, value_name = "FILTER")]
-    log: Option<String>,
-    #[command(subcommand)]
-    command: Command,
-}
-
-#[derive(Debug, Subcommand)]
-enum Command {
-    /// Write the configuration of a new server.
-    Init(cmd::init::Args),
-    /// Run a server, standalone or as a member of an ensemble.
-    Serve(cmd::serve::Args),
-    /// Check whether the configuration of an Apache ZooKeeper server works with Zebu.
-    Migrate(cmd::migrate::Args),
-    /// Run a local ensemble of three servers and the web lab.
-    Demo(cmd::demo::Args),
-    /// Run temporary servers on free ports for the tests of another program, and print their addresses as JSON.
-    Ensemble(cmd::ensemble::Args),
-    /// Serve the web lab, which can also show running servers, a recording or a data directory.
-    Lab(Box<cmd::lab::Args>),
-    /// Simulate every failure of your ensemble, and report which it survives and how long writes stop.
-    #[cfg(feature = "tools")]
-    Explore(Box<cmd::explore::Args>),
-    /// Simulate ensembles under random faults and check the protocol's invariants after every event.
-    #[cfg(feature = "tools")]
-    Sim(cmd::sim::Args),
-    /// Run a scenario in the simulator and check that it has the expected outcome.
-    #[cfg(feature = "tools")]
-    Scenario(cmd::scenario::Args),
-    /// Replay a server's recorded inputs and show the server's state at any point.
-    Replay(cmd::replay::Args),
-    /// Show the role and state of each server of an ensemble.
-    Status(cmd::status::Args),
-    /// Check that the server with this configuration runs on this host and serves clients.
-    Probe(cmd::probe::Args),
-    /// Open a shell for a ZooKeeper server, or run a single command.
-    Cli(Box<cmd::cli::Args>),
-    /// Run a command under a distributed lock, as elected leader, behind a barrier, or once per queue element.
-    #[cfg(feature = "tools")]
-    Recipe(Box<cmd::recipe::Args>),
-    /// Save a verified copy of all data, from a running server or from a data directory.
-    Backup(Box<cmd::backup::save::Args>),
-    /// Restore a backup into the empty data directory of a stopped server.
-    Restore(cmd::backup::restore::Args),
-    /// Print, check or truncate transaction logs.
-    Log(cmd::disk::log::Args),
-    /// Print, check or compare snapshots.
-    Snapshot(cmd::disk::snapshot::Args),
-    /// Check a data directory and report what a server would recover from it.
-    Data(cmd::disk::data::Args),
-    /// Delete old snapshots and the transaction logs that are no longer needed.
-    Purge(cmd::disk::purge::Args),
-    /// Benchmark Zebu or any other ZooKeeper server.
-    #[cfg(feature = "tools")]
-    Bench(Box<cmd::bench::Args>),
-    /// Print a tab-completion script for a shell.
-    #[cfg(feature = "tools")]
-    Completions(cmd::manual::CompletionsArgs),
-    /// Write the manual pages into a directory.
-    #[cfg(feature = "tools")]
-    Man(cmd::manual::ManArgs),
-}
-
-impl Command {
-    fn handles_signals(&self) -> bool {
-        match self {
-            Command::Serve(_) | Command::Demo(_) | Command::Ensemble(_) => true,
-            #[cfg(feature = "tools")]
-            Command::Recipe(_) => true,
-            _ => false,
-        }
-    }
-}
-
 fn main() -> ExitCode {
-    zebu_server::platform::process::run_main(run)
-}
-
-fn run() -> ExitCode {
-    let cli = Cli::parse_from(cmd::cli::zkcli_options::translate(std::env::args_os()));
-    if !cli.command.handles_signals()
-        && let Err(error) = zebu_server::platform::signals::end_like_other_processes()
-    {
-        output::say_error!("zebu: can't install a signal handler: {error}");
-        return ExitCode::FAILURE;
-    }
-
-    match cli.command {
-        Command::Init(args) => cmd::init::run(args),
-        Command::Serve(args) => cmd::serve::run(args, cli.log.as_deref()),
-        Command::Migrate(args) => cmd::migrate::run(args),
-        Command::Demo(args) => cmd::demo::run(args),
-        Command::Ensemble(args) => cmd::ensemble::run(args, cli.log.as_deref()),
-        Command::Lab(args) => cmd::lab::run(*args),
-        #[cfg(feature = "tools")]
-        Command::Explore(args) => cmd::explore::run(&args),
-        #[cfg(feature = "tools")]
-        Command::Sim(args) => cmd::sim::run(args),
-        #[cfg(feature = "tools")]
-        Command::Scenario(args) => cmd::scenario::run(args),
-        Command::Replay(args) => cmd::replay::run(&args),
-        Command::Status(args) => cmd::status::run(args),
-        Command::Probe(args) => cmd::probe::run(&args),
-        Command::Cli(args) => cmd::cli::run(*args),
-        #[cfg(feature = "tools")]
-        Command::Recipe(args) => cmd::recipe::run(*args),
-        Command::Backup(args) => cmd::backup::save::run(&args),
-        Command::Restore(args) => cmd::backup::restore::run(&args),
-        Command::Log(args) => cmd::disk::log::run(args),
-        Command::Snapshot(args) => cmd::disk::snapshot::run(args),
-        Command::Data(args) => cmd::disk::data::run(args),
-        Command::Purge(args) => cmd::disk::purge::run(args),
-        #[cfg(feature = "tools")]
-        Command::Bench(args) => cmd::bench::run(*args),
-        #[cfg(feature = "tools")]
-        Command::Completions(args) => cmd::manual::completions(&args, Cli::command()),
-        #[cfg(feature = "tools")]
-        Command::Man(args) => cmd::manual::man(&args, Cli::command()),
-    }
+    zebu_commands::main(Build {
+        lab: Dist::get,
+        scenarios: SCENARIOS,
+        scenario_messages: SCENARIO_MESSAGES,
+        commit: option_env!("ZEBU_COMMIT"),
+    })
 }

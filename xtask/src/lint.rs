@@ -120,6 +120,10 @@ pub fn clippy(progress: &ProgressLine) -> Result<Outcome> {
     // The lab may be written at the same time.
     command.env("ZEBU_LAB", "none").arg("clippy").args(NATIVE_CRATES).args(["--all-targets", "--", "-D", "warnings"]);
     let mut outcome = Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?);
+    let mut command = cargo();
+    command.args(["clippy", "-pxtask-brotli", "--", "-D", "warnings"]);
+    outcome.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
+
     // The server of `cargo xtask demo`. With the whole workspace, most libraries keep their features and are checked once.
     let mut command = cargo();
     command.env("ZEBU_LAB", "none").arg("clippy").args(NATIVE_CRATES).args([
@@ -166,7 +170,8 @@ pub fn no_std(progress: &ProgressLine) -> Result<Outcome> {
 pub fn platforms(progress: &ProgressLine) -> Result<Outcome> {
     let mut command = cargo();
     // The other crates have no code for a system, so the stage `clippy` has seen all of it.
-    command.env("ZEBU_LAB", "none").args(["clippy", "--keep-going", "--no-deps", "-pzebu", "-pzebu-server", "-pxtask"]);
+    command.env("ZEBU_LAB", "none").args(["clippy", "--keep-going", "--no-deps"]);
+    command.args(["-pzebu", "-pzebu-commands", "-pzebu-server", "-pxtask"]);
     for target in ["aarch64-apple-darwin", "x86_64-pc-windows-gnu"] {
         setup::rust_target(target, progress)?;
         command.args(["--target", target]);

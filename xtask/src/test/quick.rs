@@ -28,7 +28,7 @@ const CORE: Part = Part {
     ],
 };
 const LAB: Part = Part { folders: &["web/", "static/"], packages: &["-pzebu-lab-model"] };
-const SERVER: Part = Part { folders: &["native/"], packages: &["-pzebu", "-pzebu-server"] };
+const SERVER: Part = Part { folders: &["native/"], packages: &["-pzebu", "-pzebu-commands", "-pzebu-server"] };
 const XTASK: Part = Part { folders: &["xtask/"], packages: &["-pxtask"] };
 
 /// Parts of the names of tests that take ten seconds or more.

@@ -41,7 +41,7 @@ impl Server {
             let server = Prepared::new(cfg, &[], None)?;
             // Without a receiver, `stop` is gone too, and the server ends at once.
             let _ = started.send(server.context());
-            server.run_until(async { stopped.await.unwrap_or(()) })
+            server.run_until(stopped)
         })?;
 
         match context.recv() {

@@ -24,7 +24,7 @@ pub const VERSION: u32 = 1;
 /// The name of this build. Another build may react differently to the same inputs.
 pub fn this_build() -> String {
     let built = env!("ZEBU_BUILT").parse().ok().and_then(|seconds| Timestamp::from_second(seconds).ok());
-    format!("zebu {} built {}", env!("CARGO_PKG_VERSION"), built.unwrap_or_default())
+    format!("zebu {} built {}", crate::support::version::with_commit(), built.unwrap_or_default())
 }
 
 /// One run of `zebu serve`.

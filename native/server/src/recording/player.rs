@@ -61,6 +61,8 @@ pub struct State {
 pub struct Report {
     /// The time of the first checkpoint.
     pub first: Option<Now>,
+    /// The builds that wrote the files, each with its version and commit.
+    pub builds: BTreeSet<String>,
     /// The number of inputs that were replayed.
     pub inputs: u64,
     /// The number of process starts.
@@ -123,7 +125,6 @@ pub(super) fn play_until_done(
         is_done,
         observe,
         path: PathBuf::new(),
-        builds: BTreeSet::from([this_build()]),
         state: None,
         report: Report::default(),
         has_arrived: false,
@@ -157,8 +158,6 @@ struct Player<'a> {
     observe: &'a mut dyn FnMut(u64, Now, Event<'_>),
     /// The current file.
     path: PathBuf,
-    /// The builds that need no further warning.
-    builds: BTreeSet<String>,
     state: Option<State>,
     report: Report,
     /// Whether the place to stop is reached.
@@ -168,7 +167,7 @@ struct Player<'a> {
 impl Player<'_> {
     fn play_file(&mut self, file: &File) -> Result<(), ReadError> {
         let mut reader = Reader::new(file)?;
-        if self.builds.insert(reader.build.clone()) {
+        if self.report.builds.insert(reader.build.clone()) && reader.build != this_build() {
             let (other, own) = (&reader.build, this_build());
             self.warn(format_args!(
                 "the file was recorded by another build ({other}); this build ({own}) may replay it differently"

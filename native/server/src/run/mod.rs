@@ -130,8 +130,8 @@ impl Prepared {
         Ok(())
     }
 
-    /// Serves until `stop` completes or the server fails.
-    pub fn run_until(self, stop: impl Future<Output = ()>) -> Result<(), ServeError> {
+    /// Serves until the sender of `stop` is used or dropped, or the server fails.
+    pub fn run_until(self, stop: oneshot::Receiver<()>) -> Result<(), ServeError> {
         let context = self.context();
         self.start_tasks();
 
@@ -237,7 +237,7 @@ fn warn_of_overruled_members(peer: &Peer, cfg: &ZooCfg) {
 
 fn announce(cfg: &ZooCfg, findings: &[Finding]) {
     let mode = if cfg.standalone { "standalone".into() } else { format!("one of {} servers", cfg.servers.len()) };
-    let (version, file) = (env!("CARGO_PKG_VERSION"), cfg.file.display());
+    let (version, file) = (crate::support::version::with_commit(), cfg.file.display());
     info!("starting zebu {version}: server {}, {mode}, configuration file {file}", cfg.id);
 
     startup_summary::log(cfg, findings);
@@ -316,12 +316,12 @@ fn start_storage(context: &ServerContext, dirs: &Dirs, membership: Option<Member
 /// Waits until the owner thread ends, and returns its error. Asks it to end when `stop` completes.
 async fn wait_for_end(
     context: &ServerContext,
-    stop: impl Future<Output = ()>,
+    stop: oneshot::Receiver<()>,
     mut end: oneshot::Receiver<Option<HaltReason>>,
 ) -> Option<HaltReason> {
     let ended = tokio::select! {
         ended = &mut end => ended,
-        () = stop => {
+        _ = stop => {
             context.owner.request(OwnerRequest::Shutdown);
             let ended = end.await;
             // Connections get a moment to send their last responses.

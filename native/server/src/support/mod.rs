@@ -7,3 +7,4 @@ pub mod files;
 pub(crate) mod mailbox;
 pub(crate) mod memory_limit;
 pub mod printable;
+pub mod version;

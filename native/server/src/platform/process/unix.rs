@@ -10,7 +10,7 @@ use std::process::{Command, ExitCode, ExitStatus};
 use std::{env, io};
 
 /// Runs the program on the main thread, whose stack is large enough.
-pub fn run_main(main: fn() -> ExitCode) -> ExitCode {
+pub fn run_main(main: impl FnOnce() -> ExitCode) -> ExitCode {
     main()
 }
 

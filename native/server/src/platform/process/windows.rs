@@ -9,7 +9,7 @@ use sysinfo::{Pid, ProcessRefreshKind, ProcessesToUpdate, System};
 use windows_sys::Win32::System::Threading::CREATE_NEW_PROCESS_GROUP;
 
 /// Runs the program with 8 MiB of stack, as on other systems. The main thread has only 1 MiB.
-pub fn run_main(main: fn() -> ExitCode) -> ExitCode {
+pub fn run_main(main: impl FnOnce() -> ExitCode + Copy + Send + 'static) -> ExitCode {
     match thread::Builder::new().name("main".into()).stack_size(8 << 20).spawn(main) {
         Ok(thread) => thread.join().unwrap_or_else(|payload| panic::resume_unwind(payload)),
         // The small stack is enough for most commands.

@@ -16,7 +16,7 @@ use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 
 use crate::lab::collector::Collector;
-use crate::lab::files::LabFiles;
+use crate::lab::files::{EmbeddedLab, LabFiles};
 use crate::lab::routes::{self, Live, Order};
 use crate::lab::servers::{Access, Servers};
 use crate::output::say_error;
@@ -56,16 +56,19 @@ pub struct Args {
     /// Serve the web lab from this directory instead of the built-in copy.
     #[arg(long, value_name = "DIR")]
     lab: Option<PathBuf>,
+    /// Used by `cargo xtask demo`: the directory into which the lab is being built.
+    #[arg(long, hide = true, conflicts_with = "lab")]
+    lab_in_progress: Option<PathBuf>,
 }
 
 /// Runs the demo. An error before the servers run is one line on standard error and a failing exit code.
-pub fn run(args: Args) -> ExitCode {
+pub fn run(args: Args, lab: EmbeddedLab) -> ExitCode {
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => return fail(&format!("can't start the async runtime: {error}")),
     };
     runtime.block_on(async {
-        match start(args).await {
+        match start(args, lab).await {
             Ok(demo) => demo.watch().await,
             Err(reason) => fail(&reason),
         }
@@ -94,9 +97,10 @@ struct Demo {
 }
 
 /// Checks everything that can be checked, then starts the lab and the servers.
-async fn start(args: Args) -> Result<Demo, String> {
+async fn start(args: Args, lab: EmbeddedLab) -> Result<Demo, String> {
     let firsts = FirstPorts { quorum: args.quorum_port, election: args.election_port, admin: args.admin_port };
-    let files = LabFiles::choose(args.lab)?;
+    let files =
+        args.lab_in_progress.map_or_else(|| LabFiles::choose(args.lab, lab), |dir| Ok(LabFiles::Folder(dir)))?;
     let plan = Plan::new(&args.data, args.http, args.client_ports, firsts)?;
     plan.check_ports()?;
     plan.write()?;

@@ -1,6 +1,6 @@
 //! Serves the lab over HTTP. Its files are embedded in the binary, or come from a folder.
 //!
-//! `build.rs` chooses the folder that is embedded. If the browser accepts it, a compressed version (`app.js.br`,
+//! The program's `build.rs` chooses the folder that is embedded. If the browser accepts it, a compressed version (`app.js.br`,
 //! `app.js.gz`) is sent. Files with a content hash in their name may be cached forever; all others are checked again
 //! with their ETag.
 
@@ -11,18 +11,18 @@ use axum::http::header::{
 };
 use axum::http::{HeaderMap, HeaderValue, Response, StatusCode, Uri};
 use axum::routing::get;
+use rust_embed::EmbeddedFile;
 use rust_embed::utils::read_file_from_fs;
-use rust_embed::{EmbeddedFile, RustEmbed};
 use std::path::{Component, Path, PathBuf};
 
-// `Dist`, the built lab. The build script knows its folder.
-include!(concat!(env!("OUT_DIR"), "/dist.rs"));
+/// Finds a file of the lab that the program contains.
+pub type EmbeddedLab = fn(&str) -> Option<EmbeddedFile>;
 
 /// Where the files of the lab come from.
 #[derive(Clone, Debug)]
 pub enum LabFiles {
     /// From this binary.
-    Embedded,
+    Embedded(EmbeddedLab),
     /// From a folder. Changes are visible at once.
     Folder(PathBuf),
 }
@@ -32,9 +32,9 @@ impl LabFiles {
     ///
     /// # Errors
     /// A message if the folder has no lab.
-    pub fn choose(folder: Option<PathBuf>) -> Result<LabFiles, String> {
+    pub fn choose(folder: Option<PathBuf>, embedded: EmbeddedLab) -> Result<LabFiles, String> {
         match folder {
-            None => Ok(LabFiles::Embedded),
+            None => Ok(LabFiles::Embedded(embedded)),
             Some(folder) if folder.join(PAGE).is_file() => Ok(LabFiles::Folder(folder)),
             Some(folder) => Err(format!(
                 "--lab {}: the directory has no index.html; build the lab with `cargo xtask lab`, then pass --lab dist",
@@ -45,7 +45,7 @@ impl LabFiles {
 
     fn get(&self, name: &str) -> Option<EmbeddedFile> {
         match self {
-            LabFiles::Embedded => Dist::get(name),
+            LabFiles::Embedded(find) => find(name),
             LabFiles::Folder(folder) => {
                 // `..` must not lead out of the folder.
                 let is_inside = Path::new(name).components().all(|part| matches!(part, Component::Normal(_)));
@@ -62,6 +62,14 @@ const NOT_BUILT: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\
     <p>This <code>zebu</code> was compiled without the lab. To include the lab, run <code>cargo xtask demo</code>, or \
     run <code>cargo xtask lab</code> and then compile Zebu again.</p></html>";
 
+/// The page that is shown while `cargo xtask demo` builds the lab.
+const IN_PROGRESS: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Zebu</title>\
+    <meta name=\"viewport\" content=\"width=device-width\"><meta name=\"color-scheme\" content=\"light dark\">\
+    <body style=\"font: 1.25rem/1.5 system-ui; max-width: 36em; margin: 20vh auto; padding: 1em\">\
+    <p>The servers run, and the lab is being built. It opens here when it is ready. The terminal shows the progress.</p>\
+    <p lang=\"zh-CN\">服务器已在运行，实验室正在构建，完成后会在这里打开。终端里可以看到进度。</p>\
+    <script>setTimeout(() => location.reload(), 2000)</script></html>";
+
 /// The routes of the lab. Every path without a file extension shows the main page, so that links into the lab work.
 pub fn router(files: LabFiles) -> Router {
     Router::new().fallback(get(|uri: Uri, headers: HeaderMap| async move { respond(&files, uri.path(), &headers) }))
@@ -74,13 +82,13 @@ fn respond(files: &LabFiles, path: &str, headers: &HeaderMap) -> Response<Body> 
         return with_file(files, name, &file, headers);
     }
     let is_file_name = name.rsplit('/').next().is_some_and(|last| last.contains('.'));
-    if is_file_name {
-        let page = if name == PAGE { NOT_BUILT } else { "File not found.\n" };
-        return text(StatusCode::NOT_FOUND, page);
+    if is_file_name && name != PAGE {
+        return text(StatusCode::NOT_FOUND, "File not found.\n");
     }
-    match files.get(PAGE) {
-        Some(file) => deep_link(&file),
-        None => text(StatusCode::NOT_FOUND, NOT_BUILT),
+    match (files.get(PAGE), files) {
+        (Some(file), _) => deep_link(&file),
+        (None, LabFiles::Embedded(_)) => text(StatusCode::NOT_FOUND, NOT_BUILT),
+        (None, LabFiles::Folder(_)) => text(StatusCode::SERVICE_UNAVAILABLE, IN_PROGRESS),
     }
 }
 
@@ -198,10 +206,10 @@ mod tests {
 
     #[test]
     fn a_missing_file_is_404_and_a_missing_page_says_how_to_build_it() {
-        assert_eq!(respond(&LabFiles::Embedded, "/no-such-file.js", &HeaderMap::new()).status(), StatusCode::NOT_FOUND);
-        let page = respond(&LabFiles::Embedded, "/", &HeaderMap::new());
-        let expected = if Dist::get(PAGE).is_some() { StatusCode::OK } else { StatusCode::NOT_FOUND };
-        assert_eq!(page.status(), expected);
+        let no_lab = LabFiles::Embedded(|_| None);
+        assert_eq!(respond(&no_lab, "/no-such-file.js", &HeaderMap::new()).status(), StatusCode::NOT_FOUND);
+        let page = respond(&no_lab, "/", &HeaderMap::new());
+        assert_eq!(page.status(), StatusCode::NOT_FOUND);
         assert!(page.headers()[CONTENT_TYPE].to_str().is_ok_and(|kind| kind.starts_with("text/html")));
     }
 
@@ -211,8 +219,10 @@ mod tests {
         let folder = root.path().join("lab");
         std::fs::create_dir(&folder).expect("created");
         std::fs::write(root.path().join("secret.txt"), "").expect("written");
+        let files = LabFiles::Folder(folder.clone());
+        assert_eq!(respond(&files, "/", &HeaderMap::new()).status(), StatusCode::SERVICE_UNAVAILABLE);
+
         std::fs::write(folder.join("index.html"), "<head>").expect("written");
-        let files = LabFiles::Folder(folder);
         for (path, status) in [
             ("/", StatusCode::OK),
             ("/deep/link", StatusCode::OK),
@@ -224,17 +234,14 @@ mod tests {
     }
 
     #[test]
-    fn every_file_has_an_etag_and_is_not_sent_again_if_unchanged() {
-        for name in Dist::iter().filter(|name| !name.ends_with(".br") && !name.ends_with(".gz")) {
-            let first = respond(&LabFiles::Embedded, &format!("/{name}"), &HeaderMap::new());
-            assert_eq!(first.status(), StatusCode::OK, "{name}");
-            let mut headers = HeaderMap::new();
-            headers.insert(IF_NONE_MATCH, first.headers()[ETAG].clone());
-            assert_eq!(
-                respond(&LabFiles::Embedded, &format!("/{name}"), &headers).status(),
-                StatusCode::NOT_MODIFIED,
-                "{name}"
-            );
-        }
+    fn a_file_has_an_etag_and_is_not_sent_again_if_unchanged() {
+        let folder = tempfile::tempdir().expect("a directory");
+        std::fs::write(folder.path().join("sw.js"), "code").expect("written");
+        let files = LabFiles::Folder(folder.path().into());
+
+        let first = respond(&files, "/sw.js", &HeaderMap::new());
+        assert_eq!(first.status(), StatusCode::OK);
+        let headers = HeaderMap::from_iter([(IF_NONE_MATCH, first.headers()[ETAG].clone())]);
+        assert_eq!(respond(&files, "/sw.js", &headers).status(), StatusCode::NOT_MODIFIED);
     }
 }

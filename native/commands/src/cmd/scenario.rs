@@ -5,20 +5,12 @@ use std::path::Path;
 use std::process::ExitCode;
 use zebu_scenario_file::saved_run::Script;
 
+use crate::Build;
 use crate::lab::link;
 use crate::output::{say, say_error};
-use rust_embed::RustEmbed;
 use zebu_core::scenario::failed_run::FailedRun;
 use zebu_core::scenario::{Player, Progress};
 use zebu_scenario_file::{MAX_SIZE, Mistake, Problem, ScenarioFile};
-
-/// The messages about mistakes in files, which are those of the lab.
-const MESSAGES: &str = include_str!("../../../static/texts/en/scenario-file.json");
-
-/// The bundled scenarios.
-#[derive(RustEmbed)]
-#[folder = "../static/scenarios"]
-struct Bundled;
 
 /// Run or list scenarios.
 #[derive(Debug, clap::Args)]
@@ -46,10 +38,10 @@ enum Action {
 }
 
 /// Runs the command. The exit code is 1 if a scenario can't be read or has another outcome than expected.
-pub fn run(args: Args) -> ExitCode {
+pub fn run(args: Args, build: Build) -> ExitCode {
     let done = match args.action {
-        Action::Run { which, trace, seed } => run_one(&which, trace, seed),
-        Action::List => list(),
+        Action::Run { which, trace, seed } => run_one(&which, trace, seed, build),
+        Action::List => list(build),
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,
@@ -60,29 +52,27 @@ pub fn run(args: Args) -> ExitCode {
     }
 }
 
-fn names() -> Vec<String> {
-    let mut names: Vec<String> =
-        Bundled::iter().filter_map(|file| file.strip_suffix(".json").map(str::to_owned)).collect();
-    names.sort();
-    names
+fn bundled(name: &str, build: Build) -> Option<&'static str> {
+    build.scenarios.iter().find(|(other, _)| *other == name).map(|(_, text)| *text)
 }
 
-fn read(which: &str) -> Result<ScenarioFile, String> {
-    let bundled = Bundled::get(&format!("{which}.json"));
+fn read(which: &str, build: Build) -> Result<ScenarioFile, String> {
+    let bundled = bundled(which, build);
     let read = if bundled.is_some() { zebu_scenario_file::read_bundled } else { zebu_scenario_file::read };
     let bytes = if let Some(bundled) = bundled {
-        bundled.data.into_owned()
+        bundled.into()
     } else if Path::new(which).exists() {
         fs::read(which).map_err(|e| format!("can't read {which}: {e}"))?
     } else {
         return Err(format!(
             "there is no file and no bundled scenario named {which}; the bundled scenarios are: {}",
-            names().join(", ")
+            build.scenarios.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ")
         ));
     };
 
     let text = zebu_scenario_file::decode(&bytes);
-    let mut file = read(&text).map_err(|problem| format!("{which} is not a scenario. {}", describe(&problem)))?;
+    let mut file =
+        read(&text).map_err(|problem| format!("{which} is not a scenario. {}", describe(&problem, build)))?;
     if text.len() > MAX_SIZE {
         file.warnings.push(Problem::of_file(Mistake::TooLarge));
     }
@@ -90,27 +80,28 @@ fn read(which: &str) -> Result<ScenarioFile, String> {
 }
 
 /// A mistake in a file, in English.
-pub(super) fn describe(problem: &Problem) -> String {
-    let messages: serde_json::Value = serde_json::from_str(MESSAGES).expect("the bundled messages are JSON");
+pub(super) fn describe(problem: &Problem, build: Build) -> String {
+    let messages: serde_json::Value =
+        serde_json::from_str(build.scenario_messages).expect("the bundled messages are JSON");
     problem.describe(&|key| messages[key].as_str().unwrap_or(key).to_owned())
 }
 
-fn list() -> Result<(), String> {
-    for name in names() {
-        say!("{name:34} {}", read(&name)?.run.title().en);
+fn list(build: Build) -> Result<(), String> {
+    for (name, _) in build.scenarios {
+        say!("{name:34} {}", read(name, build)?.run.title().en);
     }
     Ok(())
 }
 
-fn run_one(which: &str, trace: bool, seed: Option<u64>) -> Result<(), String> {
-    let ScenarioFile { run, warnings, .. } = read(which)?;
+fn run_one(which: &str, trace: bool, seed: Option<u64>, build: Build) -> Result<(), String> {
+    let ScenarioFile { run, warnings, .. } = read(which, build)?;
     for warning in &warnings {
-        say_error!("zebu scenario: warning: {which}: {}", describe(warning));
+        say_error!("zebu scenario: warning: {which}: {}", describe(warning, build));
     }
 
     let seed = seed.unwrap_or(run.setup().spec().seed);
     let run = run.with_setup(|setup| setup.with_seed(seed));
-    let is_bundled = names().iter().any(|name| name == which);
+    let is_bundled = bundled(which, build).is_some();
     let script = if is_bundled { Script::BuiltIn(which.into()) } else { Script::File(Box::new(run.clone())) };
 
     let start = Player::of(run);

@@ -9,6 +9,7 @@ mod text;
 mod values;
 mod verdict;
 
+use crate::Build;
 use crate::lab::link::LAB;
 use crate::output::{self, say_error};
 use changes::Changes;
@@ -94,16 +95,16 @@ pub struct Args {
 }
 
 /// Runs the command.
-pub fn run(args: &Args) -> ExitCode {
-    let result = if args.print_deployment { print_deployment(args) } else { print_reports(args) };
+pub fn run(args: &Args, build: Build) -> ExitCode {
+    let result = if args.print_deployment { print_deployment(args, build) } else { print_reports(args, build) };
     result.unwrap_or_else(|error| {
         say_error!("zebu explore: {}", printable(&error.to_string()));
         ExitCode::from(NO_REPORT)
     })
 }
 
-fn print_deployment(args: &Args) -> Result<ExitCode, Error> {
-    let Import { deployment, remarks } = read(&args.first, args).map_err(|error| error.about(&args.first))?;
+fn print_deployment(args: &Args, build: Build) -> Result<ExitCode, Error> {
+    let Import { deployment, remarks } = read(&args.first, args, build).map_err(|error| error.about(&args.first))?;
     for remark in remarks {
         say_error!("zebu explore: {remark}");
     }
@@ -112,13 +113,13 @@ fn print_deployment(args: &Args) -> Result<ExitCode, Error> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn print_reports(args: &Args) -> Result<ExitCode, Error> {
+fn print_reports(args: &Args, build: Build) -> Result<ExitCode, Error> {
     args.requirements.check_are_tried(!args.faults.is_empty())?;
 
     // A mistake in the second file must not wait for the first report.
     let mut plans = Vec::new();
     for path in std::iter::once(&args.first).chain(&args.second) {
-        plans.push(plan(path, args).map_err(|error| error.about(path))?);
+        plans.push(plan(path, args, build).map_err(|error| error.about(path))?);
     }
 
     let mut verdicts = Vec::new();
@@ -137,15 +138,15 @@ fn print_reports(args: &Args) -> Result<ExitCode, Error> {
     Ok(if verdicts.iter().all(Verdict::has_passed) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-fn read(path: &Path, args: &Args) -> Result<Import, Error> {
-    let mut import = source::read(path)?;
+fn read(path: &Path, args: &Args, build: Build) -> Result<Import, Error> {
+    let mut import = source::read(path, build)?;
     args.changes.apply(&mut import)?;
     import.deployment.validate()?;
     Ok(import)
 }
 
-fn plan(path: &Path, args: &Args) -> Result<(Exploration, Vec<Remark>), Error> {
-    let Import { deployment, remarks } = read(path, args)?;
+fn plan(path: &Path, args: &Args, build: Build) -> Result<(Exploration, Vec<Remark>), Error> {
+    let Import { deployment, remarks } = read(path, args, build)?;
 
     let mut options = Options::default();
     options.seeds = args.seeds;

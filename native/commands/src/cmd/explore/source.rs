@@ -1,6 +1,7 @@
 //! Reads a deployment from a preset, a `zoo.cfg` or JSON.
 
 use super::error::Error;
+use crate::Build;
 use crate::cmd::scenario::describe;
 use serde_json::Value;
 use std::fs::File;
@@ -18,7 +19,7 @@ use zebu_server::support::files::FileError;
 const NAME_LENGTH: usize = 40;
 
 /// `path` may also be the folder of a `zoo.cfg`. A file with the name of a preset needs `./`.
-pub fn read(path: &Path) -> Result<Import, Error> {
+pub fn read(path: &Path, build: Build) -> Result<Import, Error> {
     if let Some(preset) = path.to_str().and_then(Preset::named) {
         return Ok(Import { deployment: preset.deployment(), remarks: Vec::new() });
     }
@@ -30,7 +31,7 @@ pub fn read(path: &Path) -> Result<Import, Error> {
     let bytes = contents(&file)?;
     let text = zebu_scenario_file::decode(&bytes);
     let mut import = if text.trim_start().starts_with('{') || file.extension().is_some_and(|end| end == "json") {
-        Import { deployment: of_json(&text)?, remarks: Vec::new() }
+        Import { deployment: of_json(&text, build)?, remarks: Vec::new() }
     } else {
         of_zoo_cfg(&file, &bytes)?
     };
@@ -50,10 +51,10 @@ fn contents(path: &Path) -> Result<Vec<u8>, Error> {
     if bytes.len() > MAX_SIZE { Err(Error::TooLarge) } else { Ok(bytes) }
 }
 
-fn of_json(text: &str) -> Result<Deployment, Error> {
+fn of_json(text: &str, build: Build) -> Result<Deployment, Error> {
     let json: Value = serde_json::from_str(text)?;
     let setup =
-        setup::read(WorldSpec::default(), &json, text).map_err(|problem| Error::Scenario(describe(&problem)))?;
+        setup::read(WorldSpec::default(), &json, text).map_err(|problem| Error::Scenario(describe(&problem, build)))?;
     match setup.deployment() {
         Some(deployment) => Ok(Deployment::clone(deployment)),
         None if json.get("steps").is_some() => Err(Error::NoDeployment),

@@ -7,7 +7,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::{io, mem};
 use tokio::sync::oneshot;
 use tracing::{error, info};
-use tracing_subscriber::EnvFilter;
+use tracing_subscriber::filter::{LevelFilter, ParseError, Targets};
+use tracing_subscriber::layer::SubscriberExt as _;
+use tracing_subscriber::util::SubscriberInitExt as _;
 use zebu_server::config_file::{ConfigError, JavaArgs, ZooCfg};
 use zebu_server::kerberos::Acceptor;
 use zebu_server::platform::signals::{self, Stop, StopSignals};
@@ -51,19 +53,26 @@ pub fn run(args: Args, log: Option<&str>) -> ExitCode {
 pub fn start_log(filter: Option<&str>, default: &str) -> Result<(), String> {
     let from_env = std::env::var("RUST_LOG").ok().filter(|v| !v.is_empty());
     let wanted = filter.map(String::from).or(from_env).unwrap_or_else(|| default.into());
-    let filter = EnvFilter::try_new(&wanted).map_err(|e| {
+    let filter = parse_filter(&wanted).map_err(|e| {
         format!("invalid log filter {wanted:?} ({e}); examples: info, debug, zebu=debug (set with --log or RUST_LOG)")
     })?;
     tracing_subscriber::fmt()
         .fmt_fields(crate::output::log_fields())
-        .with_env_filter(filter)
+        .with_max_level(LevelFilter::TRACE)
         .with_writer(std::io::stderr)
         .with_ansi(user::enable_ansi(&io::stderr()))
         .with_target(false)
         // Otherwise a server whose log nobody reads any more would panic while it reports that.
         .log_internal_errors(false)
+        .finish()
+        .with(filter)
         .init();
     Ok(())
+}
+
+/// An empty part, as after a last comma, would otherwise count as the level `error`.
+fn parse_filter(text: &str) -> Result<Targets, ParseError> {
+    text.split(',').map(str::trim).filter(|part| !part.is_empty()).collect::<Vec<_>>().join(",").parse()
 }
 
 fn serve(args: &Args) -> Result<(), ServeError> {
@@ -81,10 +90,7 @@ fn serve(args: &Args) -> Result<(), ServeError> {
 
     let (stop, stopped) = oneshot::channel();
     *phase.lock().unwrap_or_else(PoisonError::into_inner) = Phase::Serving(stop);
-    server.run_until(async {
-        // The sender is dropped to stop the server.
-        let _ = stopped.await;
-    })
+    server.run_until(stopped)
 }
 
 /// Servers that were meant to be an ensemble would each give out the same lock.
@@ -138,5 +144,19 @@ impl Phase {
             // Supervisors often signal both the process and its group.
             Phase::Stopping => info!("received {name}, already shutting down"),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tracing::Level;
+
+    #[test]
+    fn a_filter_names_crates_by_their_beginning() {
+        let filter = parse_filter("zebu=DEBUG, warn,").unwrap();
+        assert!(filter.would_enable("zebu_server::run", &Level::DEBUG));
+        assert!(filter.would_enable("rustls", &Level::WARN) && !filter.would_enable("rustls", &Level::INFO));
+        assert!(parse_filter("zebu=loud").is_err());
     }
 }

@@ -33,7 +33,7 @@ fn json(text: &str) -> Vec<Value> {
 }
 
 fn vectors() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../core/tests/vectors")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../core/tests/vectors")
 }
 
 /// A dataDir of Apache's standalone server; its path as text.

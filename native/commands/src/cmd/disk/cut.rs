@@ -202,7 +202,7 @@ mod tests {
     /// A log of Apache's server with transactions 1 to 0x1d, damaged in the second, and its bytes.
     fn damaged() -> (tempfile::TempDir, PathBuf, Vec<u8>) {
         let dir = tempfile::tempdir().expect("a folder");
-        let vectors = Path::new(env!("CARGO_MANIFEST_DIR")).join("../core/tests/vectors");
+        let vectors = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../core/tests/vectors");
         let mut bytes = fs::read(vectors.join("txnlog/standalone-log.1")).expect("a log");
         let second = 16 + 13 + u32::from_be_bytes(bytes[24..28].try_into().expect("four")) as usize;
         bytes[second + 20] ^= 1;

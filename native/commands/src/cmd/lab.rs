@@ -5,7 +5,7 @@ use crate::cmd::cli::access::TlsAccess;
 use crate::cmd::demo::explain_port;
 use crate::lab::collector::Collector;
 use crate::lab::data_folder;
-use crate::lab::files::LabFiles;
+use crate::lab::files::{EmbeddedLab, LabFiles};
 use crate::lab::routes::{self, Live};
 use crate::lab::servers::{Access, Servers};
 use crate::output::{say, say_error};
@@ -90,9 +90,9 @@ fn one_line(text: &str) -> Result<String, &'static str> {
 }
 
 /// Serves the lab until Ctrl-C.
-pub fn run(args: Args) -> ExitCode {
+pub fn run(args: Args, lab: EmbeddedLab) -> ExitCode {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    match runtime.map_err(Box::from).and_then(|runtime| runtime.block_on(serve(args))) {
+    match runtime.map_err(Box::from).and_then(|runtime| runtime.block_on(serve(args, lab))) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             say_error!("zebu lab: {error}");
@@ -101,8 +101,8 @@ pub fn run(args: Args) -> ExitCode {
     }
 }
 
-async fn serve(mut args: Args) -> Result<(), Box<dyn Error>> {
-    let files = LabFiles::choose(args.lab.take())?;
+async fn serve(mut args: Args, lab: EmbeddedLab) -> Result<(), Box<dyn Error>> {
+    let files = LabFiles::choose(args.lab.take(), lab)?;
     // On the machine of a server, 8080 belongs to its AdminServer.
     let port = if args.servers.is_empty() && args.data.is_empty() { 8080 } else { 8000 };
     let http = args.http.unwrap_or(SocketAddr::from(([127, 0, 0, 1], port)));

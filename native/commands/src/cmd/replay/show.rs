@@ -60,6 +60,7 @@ pub fn summary(state: &State, report: &Report) {
     let zxid = |zxid: Zxid| format!("{} ({zxid})", hex(zxid));
     let (status, tree, now) = (state.server.status(), &state.server.store().0.tree, state.position.now);
     row("Server", state.position.process.server.to_string());
+    report.builds.iter().for_each(|build| row("Recorded by", printable(build).into()));
     row("Replayed", format!("{} to {}", time(report.first.unwrap_or(now)), time(now)));
     row("Inputs", report.inputs.to_string());
     row("Process starts", report.starts.to_string());
@@ -102,6 +103,7 @@ pub fn json(state: &State, report: &Report) {
         "server": state.position.process.server,
         "from": report.first.map(time),
         "to": time(state.position.now),
+        "builds": report.builds,
         "inputs": report.inputs,
         "starts": report.starts,
         "digests_matched": report.matched,
