@@ -1,7 +1,7 @@
 //! Puts scenarios and texts into the program, so that the lab works from any folder and without network: without the
 //! white space that only people need, and with each text's key once for both languages.
 //!
-//! With `ZEBU_LESSONS=separate`, the program has only the first lesson, and the page loads the others after it.
+//! With `ZEBU_LESSONS=separate`, the program has only the first lesson and the English texts. The page loads the rest.
 
 use serde_json::{Map, Value};
 use std::fmt::Write;
@@ -12,7 +12,11 @@ use std::{env, fs};
 const FIRST: &str = "one-server";
 
 fn main() {
-    let files = Path::new(&env::var("CARGO_MANIFEST_DIR").expect("cargo sets it")).join("../../static");
+    let package = PathBuf::from(env::var("CARGO_MANIFEST_DIR").expect("cargo sets it"));
+    // A packaged crate has its own copy.
+    let files = Some(package.join("static")).filter(|copy| copy.is_dir()).unwrap_or(package.join("../../static"));
+    println!("cargo::rustc-env=ZEBU_STATIC={}", files.display());
+
     let out = PathBuf::from(env::var("OUT_DIR").expect("cargo sets it"));
     let write = |name: &str, text: String| fs::write(out.join(name), text).expect("the output folder is writable");
     println!("cargo::rustc-env=ZEBU_FIRST_LESSON={FIRST}");
@@ -26,9 +30,9 @@ fn main() {
     assert_eq!(only, None, "static/texts: a text in one language only");
     write("key.rs", key_enum(&en));
     write("keys.txt", lines(en.keys().map(String::as_str)));
-    for (lang, texts) in [("en", &en), ("zh", &zh)] {
-        write(&format!("{lang}.txt"), lines(en.keys().filter_map(|key| texts.get(key)?.as_str())));
-    }
+    write("en.txt", lines(en.values().filter_map(Value::as_str)));
+    let chinese = lines(zh.values().filter_map(Value::as_str));
+    write("zh.txt", if is_separate { String::new() } else { chinese });
 }
 
 /// A file as JSON; the program is built anew when it changes.

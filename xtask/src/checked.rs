@@ -50,6 +50,6 @@ pub fn program(progress: &ProgressLine) -> Result<PathBuf> {
 /// The build fails.
 pub fn lab_bytes(progress: &ProgressLine) -> Result<usize> {
     static BUILT: OnceLock<Result<usize>> = OnceLock::new();
-    let built = BUILT.get_or_init(|| Ok(lab::build_with(progress)?.gzip_bytes()));
+    let built = BUILT.get_or_init(|| Ok(lab::build_with(progress)?.first_download()));
     built.as_ref().copied().map_err(|error| anyhow!("{error:#}"))
 }

@@ -2,13 +2,14 @@
 //!
 //! The wasm file is processed by wasm-bindgen's library, so that no tool has to be installed and the version is always
 //! the one in `Cargo.lock`. The names of the program and the style sheet contain a hash of their content, so browsers
-//! can cache them forever. For web servers that don't compress, each file also exists as `.gz`.
+//! can cache them forever. For web servers that don't compress, each file also exists as `.br` and `.gz`.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -19,14 +20,17 @@ use wasm_bindgen_cli_support::Bindgen;
 
 use crate::page::{Asset, Files, Page, base_name};
 use crate::progress::ProgressLine;
+use crate::run::Running;
 use crate::single_file::{self, Code};
-use crate::workspace::{quick_cargo, read_text, root, target, walk};
+use crate::workspace::{self, quick_cargo, read_text, root, target, walk};
 use crate::{run, setup};
 
 const TARGET: &str = "wasm32-unknown-unknown";
 const PROFILE: &str = "web";
+const QUICK_PROFILE: &str = "web-demo";
 const CODE_FILE: &str = "app_bg.wasm";
 const PROGRAM: &str = "zebu-web";
+const COMPRESSOR: &str = "xtask-brotli";
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(1800);
 
@@ -44,39 +48,32 @@ pub struct Lab {
     single_file_bytes: usize,
 }
 
-/// A lab that was built quickly.
-pub struct QuickLab {
-    /// The folder for a web server.
-    pub dir: PathBuf,
-    /// The same lab as one HTML file.
-    pub single_file: PathBuf,
-}
-
 /// The size of a file in bytes, uncompressed and compressed.
 pub struct FileSize {
     pub name: String,
     pub plain: usize,
     pub gzip: usize,
+    pub brotli: usize,
 }
 
 impl Lab {
-    /// The number of bytes that a browser needs, with gzip, to show the first picture. It doesn't wait for fonts or for
-    /// the other lessons (`.txt`).
-    pub fn gzip_bytes(&self) -> usize {
+    /// The number of bytes that a browser needs, with Brotli, to show the first picture in English. It doesn't wait for
+    /// fonts, or for the Chinese texts and the other lessons (`.txt`).
+    pub fn first_download(&self) -> usize {
         let is_needed = |name: &str| !name.ends_with(".txt") && !name.starts_with("fonts/");
-        self.sizes.iter().filter(|size| is_needed(&size.name)).map(|size| size.gzip).sum()
+        self.sizes.iter().filter(|size| is_needed(&size.name)).map(|size| size.brotli).sum()
     }
 }
 
 impl fmt::Display for Lab {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{:<44} {:>9} {:>9}", "bytes", "plain", "gzip")?;
+        writeln!(f, "{:<44} {:>9} {:>9} {:>9}", "bytes", "plain", "gzip", "Brotli")?;
         for size in &self.sizes {
-            writeln!(f, "{:<44} {:>9} {:>9}", size.name, size.plain, size.gzip)?;
+            writeln!(f, "{:<44} {:>9} {:>9} {:>9}", size.name, size.plain, size.gzip, size.brotli)?;
         }
         let total = |part: fn(&FileSize) -> usize| self.sizes.iter().map(part).sum::<usize>();
-        let (plain, gzip) = (total(|s| s.plain), total(|s| s.gzip));
-        writeln!(f, "{:<44} {plain:>9} {gzip:>9}", "total")?;
+        let (plain, gzip, brotli) = (total(|s| s.plain), total(|s| s.gzip), total(|s| s.brotli));
+        writeln!(f, "{:<44} {plain:>9} {gzip:>9} {brotli:>9}", "total")?;
         writeln!(f, "{:<44} {:>9}", SINGLE_FILE, self.single_file_bytes)?;
         writeln!(f, "The lab is in {}. Any web server can serve this folder.", self.dir.display())?;
         write!(f, "{} contains the whole lab and opens with a double-click.", self.single_file.display())
@@ -90,34 +87,29 @@ impl fmt::Display for Lab {
 pub fn build(dir: &Path) -> Result<Lab> {
     let progress = ProgressLine::start("lab");
     let lab = build_in(dir, &progress)?;
-    progress.finish(&format!("{} bytes with gzip", lab.gzip_bytes()));
+    progress.finish(&format!("{} bytes with Brotli before the first picture", lab.first_download()));
     Ok(lab)
 }
 
-/// Builds what [`build_quickly`] does, and shows the progress.
-///
-/// # Errors
-/// As [`build`].
-pub fn build_for_development() -> Result<QuickLab> {
-    let progress = ProgressLine::start("lab");
-    let lab = build_quickly(&progress)?;
-    progress.finish("built without optimisation");
-    Ok(lab)
+/// The folder of the lab that [`build_quickly`] builds.
+pub fn quick_dir() -> PathBuf {
+    target().join("demo-lab")
 }
 
-/// Builds a larger and slower lab in a fraction of the time, without compressed files.
+/// Builds a larger lab in half the time, without compressed files. Shows the progress.
 ///
 /// # Errors
 /// As [`build`].
-pub fn build_quickly(progress: &ProgressLine) -> Result<QuickLab> {
-    let page = read_text(&root().join("static/index.html"))?;
-    let wasm = compile("dev", progress)?;
+pub fn build_quickly(progress: ProgressLine) -> Result<()> {
+    let page = page()?;
+    let wasm = compile(QUICK_PROFILE, &progress)?;
     let parts = Parts::read(&wasm, &page)?;
-    let dir = target().join("demo-lab");
-    publish(&dir, &parts.folder()?)?;
+    publish(&quick_dir(), &parts.folder()?)?;
+
     let single_file = target().join("demo-lab.html");
     write(&single_file, parts.single_file(&Code::Plain(&parts.code))?.as_bytes())?;
-    Ok(QuickLab { dir, single_file })
+    progress.finish(&format!("ready; also as one file, {}", single_file.display()));
+    Ok(())
 }
 
 /// Builds the lab into `dist/` as [`build`] does, but uses the caller's progress line.
@@ -129,12 +121,14 @@ pub fn build_with(progress: &ProgressLine) -> Result<Lab> {
 }
 
 fn build_in(dir: &Path, progress: &ProgressLine) -> Result<Lab> {
-    let page = read_text(&root().join("static/index.html"))?;
+    let page = page()?;
+    let compressor = Running::start(quick_cargo().args(["build", "--package", COMPRESSOR]))?;
     let wasm = compile(PROFILE, progress)?;
     let parts = Parts::read(&wasm, &page)?;
+    compressor.require_success(progress, COMMAND_TIMEOUT)?;
 
     progress.show("compressing");
-    let (files, sizes) = compress(parts.folder()?)?;
+    let (files, sizes) = compress(parts.folder()?, |name, bytes| brotli(name, bytes, dir, progress))?;
     let code = files.get(&format!("{}.gz", parts.code_name())).context("the lab has no compressed program")?;
     let single_file = dir.parent().unwrap_or(dir).join(SINGLE_FILE);
     let html = parts.single_file(&Code::Gzip(code))?;
@@ -151,9 +145,7 @@ fn compile(profile: &str, progress: &ProgressLine) -> Result<PathBuf> {
     build.env("ZEBU_LESSONS", "separate");
     run::require_success(run::with_progress_bar(&mut build), progress, COMMAND_TIMEOUT)?;
     progress.show("combining program and page");
-    // The folder of the profile `dev` has another name.
-    let folder = if profile == "dev" { "debug" } else { profile };
-    Ok(target().join(TARGET).join(folder).join(PROGRAM).with_extension("wasm"))
+    Ok(target().join(TARGET).join(profile).join(PROGRAM).with_extension("wasm"))
 }
 
 /// Everything that the page consists of.
@@ -166,6 +158,8 @@ struct Parts<'a> {
     styles: String,
     /// The scenarios, which the page loads after the program. Each line has a name and the scenario as JSON.
     scenarios: String,
+    /// The Chinese texts, one in each line, in the order of their keys. The program contains only the English ones.
+    chinese: String,
     /// All other files, by their path in `dist/`.
     others: Files,
 }
@@ -179,7 +173,7 @@ impl<'a> Parts<'a> {
         for asset in page.assets() {
             match asset {
                 Asset::Program => {}
-                Asset::Style(href) => styles.push_str(&read_text(&source.join(href))?),
+                Asset::Style(href) => styles.push_str(&without_comments(&read_text(&source.join(href))?)),
                 Asset::Icon(href) | Asset::File(href) => {
                     others.insert(base_name(href).to_owned(), read(&source.join(href))?);
                 }
@@ -191,7 +185,7 @@ impl<'a> Parts<'a> {
                 }
             }
         }
-        Ok(Self { page, code, script, styles, scenarios: scenarios()?, others })
+        Ok(Self { page, code, script, styles, scenarios: scenarios()?, chinese: chinese()?, others })
     }
 
     fn code_name(&self) -> String {
@@ -210,9 +204,11 @@ impl<'a> Parts<'a> {
         let script = add("app.js", self.script.as_bytes());
         let code = add(CODE_FILE, &self.code);
         let scenarios = add("scenarios.txt", self.scenarios.as_bytes());
+        let chinese = add("zh.txt", self.chinese.as_bytes());
 
         let loader = read_text(&root().join("static/loader.js"))?;
-        let addresses = serde_json::json!({ "script": script, "code": code, "scenarios": scenarios });
+        let addresses =
+            serde_json::json!({ "script": script, "code": code, "scenarios": scenarios, "chinese": chinese });
         let page = self.page.render(
             &format!("<link rel=\"stylesheet\" href=\"{styles}\">"),
             &format!(
@@ -226,8 +222,15 @@ impl<'a> Parts<'a> {
 
     /// The lab as one HTML file.
     fn single_file(&self, code: &Code<'_>) -> Result<String> {
-        single_file::build(&self.page, &self.styles, &self.script, code, &self.scenarios, &self.others)
+        let loaded = serde_json::json!({ "zebuScenarios": self.scenarios, "zebuChinese": self.chinese });
+        single_file::build(&self.page, &self.styles, &self.script, code, &loaded, &self.others)
     }
+}
+
+fn without_comments(styles: &str) -> String {
+    let mut parts = styles.split("/*");
+    let start = parts.next().unwrap_or_default().to_owned();
+    parts.fold(start, |text, part| text + part.split_once("*/").map_or("", |(_, after)| after))
 }
 
 /// All scenarios, each in a line with its name.
@@ -243,15 +246,40 @@ fn scenarios() -> Result<String> {
     Ok(lines)
 }
 
+/// The texts of all Chinese files together.
+fn chinese() -> Result<String> {
+    let folder = root().join("static/texts/zh");
+    let mut all = serde_json::Map::new();
+    for path in walk(&folder)?.iter().filter(|file| file.ends_with(".json")).map(|file| folder.join(file)) {
+        let mut texts =
+            serde_json::from_str(&read_text(&path)?).with_context(|| format!("{} is no JSON", path.display()))?;
+        all.append(&mut texts);
+    }
+    Ok(all.values().filter_map(|text| text.as_str()).collect::<Vec<_>>().join("\n"))
+}
+
+/// The page, with the version that its help shows.
+fn page() -> Result<String> {
+    let page = read_text(&root().join("static/index.html"))?;
+    Ok(page.replace(
+        "<meta name=\"generator\" content=\"Zebu",
+        &format!("<meta name=\"generator\" content=\"Zebu {}", workspace::version()),
+    ))
+}
+
 /// Runs wasm-bindgen. Returns the program and the script that loads it.
 fn bind(wasm: &Path) -> Result<(Vec<u8>, String)> {
-    let out = target().join("lab");
-    let mut bindgen = Bindgen::new();
-    bindgen.input_path(wasm).out_name("app").typescript(false).remove_name_section(true).remove_producers_section(true);
-    bindgen
-        .web(true)
-        .and_then(|bindgen| bindgen.generate(&out))
-        .context("wasm-bindgen can't process the compiled lab")?;
+    let out = wasm.with_file_name("bound");
+    let modified = |file: &Path| file.metadata().and_then(|metadata| metadata.modified()).ok();
+
+    // The script is written last.
+    if modified(&out.join("app.js")) <= modified(wasm) {
+        let mut bindgen = Bindgen::new();
+        bindgen.input_path(wasm).out_name("app").typescript(false);
+        bindgen.demangle(false).remove_name_section(true).remove_producers_section(true);
+        let generated = bindgen.web(true).and_then(|bindgen| bindgen.generate(&out));
+        generated.context("wasm-bindgen can't process the compiled lab")?;
+    }
     Ok((read(&out.join(CODE_FILE))?, read_text(&out.join("app.js"))?))
 }
 
@@ -275,23 +303,38 @@ fn write(path: &Path, bytes: &[u8]) -> Result<()> {
     fs::write(path, bytes).with_context(|| format!("can't write {}", path.display()))
 }
 
-/// Adds the compressed version of each file.
-fn compress(plain: Files) -> Result<(Files, Vec<FileSize>)> {
+/// Adds the compressed versions of each file.
+fn compress(plain: Files, brotli: impl Fn(&str, &[u8]) -> Result<Vec<u8>>) -> Result<(Files, Vec<FileSize>)> {
     let mut files = BTreeMap::new();
     let mut sizes = Vec::new();
     for (name, bytes) in plain {
-        let mut size = FileSize { name: name.clone(), plain: bytes.len(), gzip: bytes.len() };
+        let mut size = FileSize { name: name.clone(), plain: bytes.len(), gzip: bytes.len(), brotli: bytes.len() };
         if !COMPRESSED.iter().any(|extension| name.rsplit('.').next() == Some(extension)) {
             let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
             encoder.write_all(&bytes)?;
-            let gzip = encoder.finish()?;
-            size.gzip = gzip.len();
-            files.insert(format!("{name}.gz"), gzip);
+            let (gzip, brotli) = (encoder.finish()?, brotli(&name, &bytes)?);
+            (size.gzip, size.brotli) = (gzip.len(), brotli.len());
+            files.extend([(format!("{name}.gz"), gzip), (format!("{name}.br"), brotli)]);
         }
         files.insert(name, bytes);
         sizes.push(size);
     }
     Ok((files, sizes))
+}
+
+/// Compresses a file. That takes long, so the result of an earlier build in `dir` is used if its name has the same hash.
+fn brotli(name: &str, bytes: &[u8], dir: &Path, progress: &ProgressLine) -> Result<Vec<u8>> {
+    let earlier = dir.join(format!("{name}.br"));
+    // An interrupted build may have written a part. It writes the file with gzip after this one.
+    if is_hashed(name) && earlier.is_file() && earlier.with_extension("gz").is_file() {
+        return read(&earlier);
+    }
+
+    let file = target().join("lab-compression/file");
+    write(&file, bytes)?;
+    let mut compressor = Command::new(target().join("debug").join(COMPRESSOR));
+    run::require_success(compressor.arg(&file), progress, COMMAND_TIMEOUT)?;
+    read(&file.with_extension("br"))
 }
 
 /// Writes the files and removes those of earlier builds, which have other hashes in their names. All other files in the
@@ -308,9 +351,7 @@ fn publish(dir: &Path, files: &Files) -> Result<()> {
 
     for name in walk(dir)? {
         let is_replaced = !name.contains('/') && is_hashed(&name) && !files.contains_key(&name);
-        // A web server would prefer the Brotli file of an earlier build to the new file.
-        let is_old_copy = name.strip_suffix(".br").is_some_and(|plain| files.contains_key(plain));
-        if is_replaced || is_old_copy {
+        if is_replaced {
             let path = dir.join(name);
             fs::remove_file(&path).with_context(|| format!("can't remove the old file {}", path.display()))?;
         }
@@ -335,12 +376,17 @@ mod tests {
     }
 
     #[test]
+    fn comments_are_taken_out_of_styles() {
+        assert_eq!(without_comments("/* a /* b */p { /* c */ top: 0 }"), "p {  top: 0 }");
+    }
+
+    #[test]
     fn only_files_of_earlier_builds_are_removed() {
         let dir = target().join(format!("test-publish-{}", std::process::id()));
         let files = |names: &[&str]| names.iter().map(|name| (name.to_string(), name.as_bytes().to_vec())).collect();
         write(&dir.join("notes.txt"), b"").unwrap();
         let (old, new) = (hashed("app.js", b"1"), hashed("app.js", b"2"));
-        publish(&dir, &files(&["index.html", "index.html.br", &old, &format!("{old}.gz")])).unwrap();
+        publish(&dir, &files(&["index.html", &old, &format!("{old}.gz")])).unwrap();
         publish(&dir, &files(&["index.html", &new])).unwrap();
         let names = walk(&dir).unwrap();
         fs::remove_dir_all(&dir).unwrap();
@@ -351,8 +397,8 @@ mod tests {
     fn only_uncompressed_files_are_compressed() {
         let text = vec![b'a'; 10_000];
         let plain = BTreeMap::from([("a.txt".to_owned(), text.clone()), ("a.woff2".to_owned(), text)]);
-        let (files, sizes) = compress(plain).unwrap();
-        assert_eq!(files.keys().map(String::as_str).collect::<Vec<_>>(), ["a.txt", "a.txt.gz", "a.woff2"]);
+        let (files, sizes) = compress(plain, |_, _| Ok(vec![0])).unwrap();
+        assert_eq!(files.keys().map(String::as_str).collect::<Vec<_>>(), ["a.txt", "a.txt.br", "a.txt.gz", "a.woff2"]);
         assert!(sizes[0].gzip < 100);
         assert_eq!(sizes[1].gzip, 10_000);
     }

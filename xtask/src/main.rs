@@ -4,6 +4,7 @@ mod bench;
 mod checked;
 mod compat;
 mod count;
+mod crates;
 mod demo;
 mod font;
 mod lab;
@@ -50,6 +51,9 @@ enum Command {
         /// Build quickly, into target/demo-lab/. The resulting lab is larger and slower.
         #[arg(long, conflicts_with = "out")]
         quick: bool,
+        /// Used by `cargo xtask demo`.
+        #[arg(long, hide = true, requires = "quick")]
+        for_demo: bool,
     },
     /// Build Zebu and the lab, then run three servers and the lab on this machine.
     Demo {
@@ -58,7 +62,7 @@ enum Command {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         options: Vec<String>,
     },
-    /// Build an archive and a Debian package with the program, its manual pages and a systemd unit.
+    /// Build an archive and a Debian package with the program, its manual pages and a systemd unit; or the crates.
     Package(package::Args),
     /// Print the licences of the libraries in the program and the lab.
     Licenses,
@@ -78,11 +82,12 @@ enum Command {
 
 fn main() -> ExitCode {
     let result = match Cli::parse().command {
-        Command::Lab { quick: true, .. } => lab::build_for_development().map(|lab| {
-            say!("{}", lab.dir.display());
+        Command::Lab { for_demo: true, .. } => demo::build_lab().map(|()| ExitCode::SUCCESS),
+        Command::Lab { quick: true, .. } => lab::build_quickly(progress::ProgressLine::start("lab")).map(|()| {
+            say!("{}", lab::quick_dir().display());
             ExitCode::SUCCESS
         }),
-        Command::Lab { out, quick: false } => lab::build(&out.unwrap_or_else(|| root().join("dist"))).map(|lab| {
+        Command::Lab { out, quick: false, .. } => lab::build(&out.unwrap_or_else(|| root().join("dist"))).map(|lab| {
             say!("{lab}");
             ExitCode::SUCCESS
         }),

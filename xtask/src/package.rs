@@ -13,8 +13,8 @@ use anyhow::{Context, Result, bail};
 use crate::count::Count;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
-use crate::workspace::{empty, read_text, root, target, walk};
-use crate::{checked, demo, lab, pgo, run, setup, third_party};
+use crate::workspace::{self, empty, read_text, root, target, walk};
+use crate::{checked, crates, demo, lab, pgo, run, setup, third_party};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
 
@@ -48,6 +48,9 @@ pub struct Args {
     /// Package the plain release build, without profile-guided optimisation. It builds sooner, but runs slower.
     #[arg(long)]
     no_pgo: bool,
+    /// Pack all crates for crates.io instead, into target/crates/package/. Nothing is published.
+    #[arg(long, conflicts_with = "no_pgo")]
+    crates: bool,
 }
 
 /// Builds the packages and returns their paths.
@@ -55,8 +58,13 @@ pub struct Args {
 /// # Errors
 /// A tool is missing or fails, or a file can't be written.
 pub fn build(args: &Args) -> Result<Vec<PathBuf>> {
-    setup::linux()?;
     let progress = ProgressLine::start("package");
+    if args.crates {
+        lab::build_with(&progress)?;
+        return crates::build(&progress).inspect(|_| progress.finish("built"));
+    }
+
+    setup::linux()?;
     lab::build_with(&progress)?;
     let zebu = if args.no_pgo {
         demo::release_binary(&progress)?
@@ -104,9 +112,20 @@ pub fn test(progress: &ProgressLine) -> Result<Outcome> {
         let is_installed = |name| prefix.join(MONITORING).join(name).is_file();
         count = count + Count::check(is_installed("alerts.yml") && is_installed("dashboard.json"));
         let version = run::require_success(Command::new(program).arg("--version"), progress, COMMAND_TIMEOUT)?;
-        count = count + Count::check(version.trim() == concat!("zebu ", env!("CARGO_PKG_VERSION")));
+        count = count + Count::check(version.trim() == format!("zebu {}", workspace::version()));
     }
+    count = count + Count::check(program_crate_is_whole(progress)?);
     Ok(Outcome { count, output: String::new() })
+}
+
+/// Whether the program's crate has what it can't build itself.
+fn program_crate_is_whole(progress: &ProgressLine) -> Result<bool> {
+    let name = concat!("zebu-", env!("CARGO_PKG_VERSION"), ".crate");
+    let file = crates::build(progress)?.into_iter().find(|file| file.ends_with(name)).context("zebu was not packed")?;
+
+    let listed = run::require_success(Command::new("tar").arg("-tf").arg(file), progress, COMMAND_TIMEOUT)?;
+    let wanted = ["dist/index.html", "static/scenarios/leader-crash.json", "static/texts/en/scenario-file.json"];
+    Ok(wanted.iter().all(|file| listed.contains(&format!("/bundled/{file}\n"))))
 }
 
 fn build_with(zebu: PathBuf, progress: &ProgressLine) -> Result<Vec<PathBuf>> {

@@ -6,15 +6,15 @@ use std::time::{Duration, Instant};
 
 use crate::output::{say_error, write_error};
 
-/// The time between two lines of progress where the output is not a terminal.
-const LOG_INTERVAL: Duration = Duration::from_secs(5);
+/// The time between two lines of logged progress.
+const LOG_INTERVAL: Duration = Duration::from_secs(15);
 
 /// A line with a name, the elapsed time and the current activity. At the end it shows the result.
 pub struct ProgressLine {
     name: String,
     started: Instant,
     shows_activity: bool,
-    /// When the last line was written, if progress is also shown without a terminal.
+    /// When the last line was written, if progress is logged.
     logged: Cell<Option<Instant>>,
 }
 
@@ -26,9 +26,9 @@ impl ProgressLine {
         progress
     }
 
-    /// As [`ProgressLine::start`], but without a terminal it writes a new line every few seconds.
+    /// Writes a new line every few seconds, so that other processes can write between them.
     pub fn start_logged(name: &str) -> Self {
-        Self { logged: Cell::new(Some(Instant::now())), ..Self::start(name) }
+        Self { logged: Cell::new(Some(Instant::now())), ..Self::silent(name) }
     }
 
     /// A line that shows only its result, because another one is in use.

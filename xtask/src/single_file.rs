@@ -5,6 +5,7 @@
 
 use anyhow::{Context, Result, bail};
 use base64ct::{Base64, Encoding};
+use serde_json::Value;
 
 use crate::page::{Files, Page};
 
@@ -15,8 +16,8 @@ pub enum Code<'a> {
     Gzip(&'a [u8]),
 }
 
-/// Builds the file from the source of the page. `styles` is the text of all style sheets. `files` are all
-/// other files that the page may need.
+/// Builds the file from the source of the page. `styles` is the text of all style sheets. `loaded` has the global
+/// variables that `static/loader.js` would set. `files` are all other files that the page may need.
 ///
 /// # Errors
 /// The script has changed so that the page can't start it, or a licence is not UTF-8.
@@ -25,10 +26,10 @@ pub fn build(
     styles: &str,
     script: &str,
     code: &Code<'_>,
-    scenarios: &str,
+    loaded: &Value,
     files: &Files,
 ) -> Result<String> {
-    let html = page.render(&style(styles, files), &program(script, code, scenarios)?);
+    let html = page.render(&style(styles, files), &program(script, code, loaded)?);
     let Some((first_line, rest)) = html.split_once('\n') else { bail!("static/index.html has only one line") };
     Ok(format!("{first_line}\n{}{rest}", licences(files)?))
 }
@@ -54,7 +55,7 @@ fn style(text: &str, files: &Files) -> String {
 }
 
 /// A script that contains the program and starts it.
-fn program(script: &str, code: &Code<'_>, scenarios: &str) -> Result<String> {
+fn program(script: &str, code: &Code<'_>, loaded: &Value) -> Result<String> {
     const START: &str = "__wbg_init";
     if !script.contains(&format!("async function {START}(")) {
         bail!("the script of wasm-bindgen has no function {START}; adapt xtask/src/single_file.rs to the new version");
@@ -65,11 +66,11 @@ fn program(script: &str, code: &Code<'_>, scenarios: &str) -> Result<String> {
         Code::Plain(bytes) => (Base64::encode_string(bytes), ""),
         Code::Gzip(bytes) => (Base64::encode_string(bytes), ".pipeThrough(new DecompressionStream('gzip'))"),
     };
-    let scenarios = serde_json::to_string(scenarios)?.replace("</", "<\\/");
+    let loaded = loaded.to_string().replace("</", "<\\/");
     Ok(format!(
         "<script type=\"module\">\n{script}\nconst packed = await fetch('data:application/octet-stream;base64,{data}');\n\
          const headers = {{ 'Content-Type': 'application/wasm' }};\n\
-         window.zebuScenarios = {scenarios};\n\
+         Object.assign(window, {loaded});\n\
          {START}({{ module_or_path: new Response(packed.body{decompress}, {{ headers }}) }});\n</script>"
     ))
 }
@@ -86,7 +87,7 @@ mod tests {
         let styles = "@font-face{src:url(\"fonts/a.woff2\")}";
         let files = [("fonts/a.woff2", &b"abc"[..]), ("fonts/a.txt", b"free --> for all")]
             .map(|(n, b)| (n.to_owned(), b.into()));
-        build(&Page::parse(PAGE)?, styles, script, code, "name </script>", &files.into())
+        build(&Page::parse(PAGE)?, styles, script, code, &"name </script>".into(), &files.into())
     }
 
     #[test]

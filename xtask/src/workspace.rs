@@ -5,8 +5,8 @@ use std::process::Command;
 
 use anyhow::{Context, Result, bail};
 
-/// Selects the crates that run outside a browser. So Yew is compiled only for WebAssembly.
-pub const NATIVE_CRATES: [&str; 3] = ["--workspace", "--exclude", "zebu-web"];
+/// Selects the crates that run outside a browser. So Yew is compiled only for WebAssembly, and Brotli only for the lab.
+pub const NATIVE_CRATES: [&str; 3] = ["--workspace", "--exclude=zebu-web", "--exclude=xtask-brotli"];
 
 /// The top folder of the workspace, whatever the current folder is.
 pub fn root() -> &'static Path {
@@ -56,6 +56,20 @@ pub fn files() -> Result<Vec<String>> {
     // A file that was deleted but not committed is still listed.
     names.retain(|name| root().join(name).is_file());
     Ok(names)
+}
+
+/// The commit that is checked out. `None` for an archive of the source, or without git.
+pub fn commit() -> Option<String> {
+    let output = Command::new("git").current_dir(root()).args(["rev-parse", "--short=8", "HEAD"]).output().ok()?;
+    // An archive may lie inside another project's repository.
+    let is_known = output.status.success() && root().join(".git").exists();
+    is_known.then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
+}
+
+/// The version as `zebu --version` shows it, such as `0.2.0 (1a2b3c4d)`.
+pub fn version() -> String {
+    let number = env!("CARGO_PKG_VERSION");
+    commit().map_or(number.to_owned(), |commit| format!("{number} ({commit})"))
 }
 
 /// The files with changes that aren't committed. If there are none, those of the last commit.

@@ -8,14 +8,25 @@ use crate::pages::handout::Handout;
 use gloo_events::EventListener;
 use yew::prelude::*;
 use zebu_lab_model::lessons::scenarios;
-use zebu_lab_model::route::{Route, RouteError};
+use zebu_lab_model::route::{Route, RouteError, embed};
+use zebu_lab_model::texts::Lang;
 
 /// Starts the lab in the page that loaded it.
 pub fn start() {
     if let Err(why) = browser::digest_check::offer() {
         browser::log_error(&why);
     }
-    yew::Renderer::<Root>::new().render();
+
+    // Searches and exercises use both languages.
+    browser::texts::when_loaded(Lang::Zh, || {});
+    browser::texts::when_loaded(needed_language(), || drop(yew::Renderer::<Root>::new().render()));
+}
+
+/// The language that the first picture has to wait for. An exam's lesson is written in both.
+fn needed_language() -> Lang {
+    let tags = embed::parse(&browser::search()).lang.into_iter().chain([browser::language()]);
+    let is_exam = matches!(Route::parse(&browser::hash()), Ok(Route::Exam(_)));
+    if is_exam || tags.map(|tag| Lang::from_tag(&tag)).any(|lang| lang == Lang::Zh) { Lang::Zh } else { Lang::En }
 }
 
 #[component]

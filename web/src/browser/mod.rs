@@ -13,6 +13,7 @@ pub mod picture;
 pub mod presenter;
 pub mod progress;
 mod svg_painter;
+pub mod texts;
 pub mod timers;
 pub mod worker;
 
@@ -72,10 +73,20 @@ pub fn on_hash(changed: Callback<String>) -> Option<EventListener> {
     Some(EventListener::new(&window, "hashchange", move |_| changed.emit(hash())))
 }
 
+/// A variable that the page's loader has set.
+fn global_text(name: &str) -> Option<String> {
+    js_sys::Reflect::get(&js_sys::global(), &name.into()).ok()?.as_string()
+}
+
+/// The name, version and commit of the lab. They are in the page, so that a commit doesn't change the program.
+pub fn version() -> Option<String> {
+    window()?.document()?.query_selector("meta[name=generator]").ok()??.get_attribute("content")
+}
+
 /// Calls back with the scenarios that the page loads after the program, see [`zebu_lab_model::lessons::scenarios::add`]. They may be there
 /// already.
 pub fn on_scenarios(loaded: Callback<String>) -> Option<EventListener> {
-    let text = || js_sys::Reflect::get(&js_sys::global(), &"zebuScenarios".into()).ok()?.as_string();
+    let text = || global_text("zebuScenarios");
     if let Some(text) = text() {
         loaded.emit(text);
         return None;

@@ -130,7 +130,7 @@ impl Handout {
             <nav class="handout-tools">
                 <button type="button" class="btn primary" onclick={Callback::from(|_: MouseEvent| browser::print())}>{ t.t(Key::HandoutPrint) }</button>
                 <label><input type="checkbox" checked={self.answers} onchange={toggle}/>{ t.t(Key::HandoutWithAnswers) }</label>
-                <button type="button" class="btn" lang={other.tag()} onclick={link.callback(move |_: MouseEvent| Msg::Language(other))}>{ t.t(Key::HeadLang) }</button>
+                <button type="button" class="btn" lang={other.tag()} onclick={browser::texts::switch(other, link.callback(Msg::Language))}>{ t.t(Key::HeadLang) }</button>
                 <a class="btn" href={Route::lesson(&ctx.props().name, None).to_string()}>{ t.t(Key::HandoutLesson) }</a>
             </nav>
         }

@@ -1,5 +1,6 @@
 //! The frame of all dialogs, and the help dialog.
 
+use crate::browser;
 use crate::widgets::context::{Lab, use_lab};
 use crate::widgets::notice::notice;
 use crate::widgets::{Button, icons};
@@ -82,6 +83,7 @@ pub fn Help() -> Html {
             </dl>
             <h3>{ t.t(Key::HelpSigns) }</h3>
             <p>{ t.t(Key::HelpSignsAbout) }</p>
+            <p><small>{ browser::version() }</small></p>
         </Frame>
     }
 }

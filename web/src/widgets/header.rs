@@ -106,7 +106,7 @@ fn HeadMenu(&MenuProps { section, is_classroom }: &MenuProps) -> Html {
                     title={format!("{} (s)", t.t(Key::HeadStage))}/>
             <Button label={t.t(Key::LessonsSearch)} action={open(Dialog::Course(Page::Search))}/>
             <button type="button" class="btn" lang={language.tag()} title={t.t(Key::HeadLangLabel)}
-                    onclick={send.reform(move |_| Action::Language(language))}>{ t.t(Key::HeadLang) }</button>
+                    onclick={browser::texts::switch(language, send.reform(Action::Language))}>{ t.t(Key::HeadLang) }</button>
             <button type="button" class="btn" onclick={|_| browser::appearance::toggle_theme()}>{ t.t(Key::HeadTheme) }</button>
             <Button label={t.t(Key::HeadHelp)} action={open(Dialog::Help)} title={format!("{} (?)", t.t(Key::HeadHelp))}/>
         </>

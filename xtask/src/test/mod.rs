@@ -21,7 +21,7 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(2400);
 /// The examples that need no running server.
 const EXAMPLES: [&str; 3] = ["embedded", "leader_failure", "three_servers"];
 
-/// The most bytes that the first picture of the lab may need with gzip.
+/// The most bytes that the first picture of the lab may need with Brotli.
 const LAB_BYTES: usize = 1_900_000;
 
 /// The number of seeds to simulate, divided among [`SIM_MODES`].
@@ -147,7 +147,7 @@ fn on_linux(stage: fn(&ProgressLine) -> Result<Outcome>, progress: &ProgressLine
 fn lab(progress: &ProgressLine) -> Result<Outcome> {
     let bytes = checked::lab_bytes(progress)?;
     let small = bytes <= LAB_BYTES;
-    let output = format!("the gzipped lab is {bytes} bytes; the limit is {LAB_BYTES}");
+    let output = format!("the first picture needs {bytes} bytes with Brotli; the limit is {LAB_BYTES}");
     Ok(Outcome { count: Count::check(true) + Count::check(small), output })
 }
 

@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use zebu_core::scenario::{Run, Text};
 
 /// Each line has names of lessons, a colon, and what textbooks and engineers call their topic.
-const TOPICS: &str = include_str!("../../../../static/search-words.txt");
+const TOPICS: &str = include_str!(concat!(env!("ZEBU_STATIC"), "/search-words.txt"));
 
 /// Words of a question that say nothing about its topic.
 const FILLERS: &str = "a an and are between can cannot difference do does happen happens how i if in is it not of on \

@@ -22,6 +22,7 @@ pub use key::Key;
 use crate::texts::glossary::Field;
 use std::fmt::Display;
 use std::rc::Rc;
+use std::sync::OnceLock;
 use zebu_core::id::ServerId;
 use zebu_core::scenario::Text;
 use zebu_core::sim::spec::Protocol;
@@ -60,13 +61,33 @@ impl Lang {
         }
     }
 
-    /// Its texts, in the order of their keys.
+    /// Whether its texts are there. The page may load the Chinese ones after the program.
+    pub fn is_loaded(self) -> bool {
+        self == Lang::En || chinese().is_some()
+    }
+
+    /// Its texts, in the order of their keys. The English ones stand in for those that are not loaded.
     fn source(self) -> &'static str {
         match self {
-            Lang::En => include_str!(concat!(env!("OUT_DIR"), "/en.txt")),
-            Lang::Zh => include_str!(concat!(env!("OUT_DIR"), "/zh.txt")),
+            Lang::En => ENGLISH,
+            Lang::Zh => chinese().unwrap_or(ENGLISH),
         }
     }
+}
+
+static ENGLISH: &str = include_str!(concat!(env!("OUT_DIR"), "/en.txt"));
+
+/// Empty if the page loads them.
+static CHINESE: &str = include_str!(concat!(env!("OUT_DIR"), "/zh.txt"));
+static LOADED_CHINESE: OnceLock<String> = OnceLock::new();
+
+/// Takes the Chinese texts, one in each line, in the order of their keys.
+pub fn add_chinese(lines: String) {
+    LOADED_CHINESE.get_or_init(|| lines);
+}
+
+fn chinese() -> Option<&'static str> {
+    if CHINESE.is_empty() { LOADED_CHINESE.get().map(String::as_str) } else { Some(CHINESE) }
 }
 
 #[derive(Debug)]

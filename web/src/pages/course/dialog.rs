@@ -90,7 +90,7 @@ fn search_bar(cards: &Cards<'_>, page: Page, query: &str, found: Option<usize>) 
                 </button>
             } else {
                 <button type="button" class="btn" lang={language.tag()} title={texts.t(Key::HeadLangLabel)}
-                    onclick={cards.send.reform(move |_| Action::Language(language))}>{ texts.t(Key::HeadLang) }</button>
+                    onclick={browser::texts::switch(language, cards.send.reform(Action::Language))}>{ texts.t(Key::HeadLang) }</button>
             }
         </div>
     }

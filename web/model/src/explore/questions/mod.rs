@@ -68,7 +68,8 @@ pub fn find(query: &str) -> Vec<&'static Question> {
     thread_local! {
         static INDEX: Index = index();
     }
-    let names = INDEX.with(|index| index.find(query));
+    // An index without the Chinese words must not be kept.
+    let names = if Lang::Zh.is_loaded() { INDEX.with(|index| index.find(query)) } else { index().find(query) };
     names.into_iter().filter_map(|name| QUESTIONS.iter().find(|question| question.name == name)).collect()
 }
 
