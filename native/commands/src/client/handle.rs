@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot, watch};
 use zebu_core::client::{Answer, ClientState, Credential, Ending, HostPort, RequestError};
 use zebu_core::wire::client::{Request, WatchType};
+use zebu_server::support::task;
 
 /// A handle to a running client. Clones share the session. When the last one is dropped, the client ends, and its session
 /// expires later unless [`Handle::close`] was called.
@@ -32,7 +33,7 @@ pub fn start(options: Options) -> (Handle, Events) {
         trusted_until: Instant::now(),
     };
     let (show, status) = watch::channel(first);
-    tokio::spawn(run::run(options, queue, sender, show));
+    task::spawn(run::run(options, queue, sender, show));
     (Handle { commands, status }, events)
 }
 

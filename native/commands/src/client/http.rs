@@ -6,6 +6,7 @@ use axum::http::{Request, Response};
 use hyper_util::rt::TokioIo;
 use std::future::poll_fn;
 use std::pin::Pin;
+use zebu_server::support::task;
 
 /// The longest error message, bytes.
 const MAX_ERROR: usize = 8192;
@@ -16,7 +17,7 @@ pub async fn send(stream: impl Stream + 'static, request: Request<Body>) -> Resu
     let (mut sender, connection) = handshake.await.map_err(axum::Error::new)?;
 
     // The response reports the errors of the connection.
-    tokio::spawn(connection);
+    task::spawn(connection);
     Ok(sender.send_request(request).await.map_err(axum::Error::new)?.map(Body::new))
 }
 

@@ -10,6 +10,7 @@ use zebu_core::id::ServerId;
 use zebu_core::stream::{ExtendedStep, Item, Step};
 use zebu_core::time::Instant;
 use zebu_server::support::clock::Clock;
+use zebu_server::support::task;
 
 /// How long a step waits for earlier steps of other servers.
 pub(super) const DELAY: Duration = Duration::from_millis(20);
@@ -33,7 +34,7 @@ impl Collector {
         let now = clock.now();
         let capture = watch::Sender::new(Capture::new(now.wall_ms));
         let collector = Collector { clock, began: now.mono, merger: Arc::default(), capture };
-        tokio::spawn(collector.clone().run());
+        task::spawn(collector.clone().run());
         collector
     }
 

@@ -5,6 +5,7 @@ use super::listen::{Listener, accept};
 use super::places::{Activity, Grace, Place, Places};
 use super::refusals::Refusals;
 use crate::config_file::ZooCfg;
+use crate::support::task;
 use crate::tls::{Tls, first_byte, is_handshake};
 use axum::body::HttpBody as _;
 use axum::extract::{ConnectInfo, Request};
@@ -107,7 +108,7 @@ impl Port {
             let place = Arc::new(places.take(remote.ip()).await);
 
             let port = port.clone();
-            tokio::spawn(async move {
+            task::spawn(async move {
                 let (purpose, refusals) = (port.purpose, &port.refusals);
                 match place.hold(port.serve(stream, remote, place.clone())).await {
                     Some(Ok(())) => {}

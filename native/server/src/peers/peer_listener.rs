@@ -3,6 +3,7 @@
 use crate::config_file::{ServerLine, ZooCfg, reachable_lines};
 use crate::net::listen::{ListenError, Listener, listen, listen_patiently};
 use crate::support::addresses::IpPreference;
+use crate::support::task;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 use tokio::sync::watch;
@@ -77,14 +78,14 @@ impl PeerListener {
         let first = listen_patiently(host, preference, address.port, port.name(), &key, cfg.bind_retries).await?;
         info!("{}: listening on {first}", port.name());
         if matches!(port, PeerPort::Election) && first.is_local() {
-            tokio::spawn(warn_if_others_are_remote(cfg.clone(), format!("{} is {first}", own.host)));
+            task::spawn(warn_if_others_are_remote(cfg.clone(), format!("{} is {first}", own.host)));
         }
 
         let mut listeners = Listeners { port, key, preference, accept: Box::new(accept), open: Vec::new() };
         listeners.add(&address, first);
 
         let (wanted, changes) = watch::channel(vec![address]);
-        tokio::spawn(listeners.run(changes));
+        task::spawn(listeners.run(changes));
         Ok(PeerListener { port, wanted })
     }
 

@@ -8,6 +8,7 @@ use crate::context::ServerContext;
 use crate::net::descriptors::share;
 use crate::net::listen::{self, ListenError, Listener, listen_patiently};
 use crate::net::refusals::Refusals;
+use crate::support::task;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -32,7 +33,7 @@ pub async fn start(context: &Arc<ServerContext>) -> Result<(), ListenError> {
     let host = (!cfg.quorum_listen_on_all_ips).then_some(own.host.as_str());
     let listener = listen_patiently(host, cfg.ip_preference, port, "port for observers", KEY, cfg.bind_retries).await?;
     info!("port for observers: listening on {listener}");
-    tokio::spawn(accept(listener, context.clone()));
+    task::spawn(accept(listener, context.clone()));
     Ok(())
 }
 
@@ -48,7 +49,7 @@ async fn accept(listener: Listener, context: Arc<ServerContext>) {
             continue;
         };
         let context = context.clone();
-        tokio::spawn(async move {
+        task::spawn(async move {
             if let Err(e) = forward(stream, remote, &context).await {
                 info!("{KEY}: stopped forwarding the observer at {remote} to the leader: {e}");
             }

@@ -3,6 +3,7 @@
 
 use crate::context::ServerContext;
 use crate::store::shared_tree::SharedTree;
+use crate::support::task;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Mutex;
@@ -30,7 +31,7 @@ pub fn connection_ended(context: &Arc<ServerContext>, conn: ClientConnId) {
     }
 
     let context = context.clone();
-    tokio::spawn(async move {
+    task::spawn(async move {
         if timeout(MAX_DURATION, remove_in_steps(&context.tree, conn)).await.is_err() {
             debug!("a closed connection still has watches after {MAX_DURATION:?}, removing them at once");
         }

@@ -30,6 +30,7 @@ use crate::store::thread::Storage;
 use crate::stream::Readers;
 use crate::support::entropy;
 use crate::support::files::FileError;
+use crate::support::task;
 use crate::tls::PortTls;
 use listeners::{choose_client_ports, open_client_ports, open_peer_ports};
 use std::io;
@@ -138,14 +139,14 @@ impl Prepared {
         let (readers, subscriptions) = Readers::new();
         for port in self.metrics_ports {
             info!("serving metrics on {}", port.url()?);
-            self.clients.spawn(prometheus_http::serve(port, context.clone()));
+            self.clients.spawn(task::boxed(prometheus_http::serve(port, context.clone())));
         }
         if let Some(admin) = context.cfg.admin.clone() {
-            self.clients.spawn(admin::run(admin, self.admin_scheme, context.clone(), subscriptions));
+            self.clients.spawn(task::boxed(admin::run(admin, self.admin_scheme, context.clone(), subscriptions)));
         }
 
         let (lineage_writer, writing) = LineageWriter::new(self.dirs.snapshots.clone());
-        let lineage_written = self.clients.spawn(writing);
+        let lineage_written = self.clients.spawn(task::boxed(writing));
         let (ended, end) = oneshot::channel();
         let owner = std::thread::Builder::new().name("zebu-owner".into()).spawn(move || {
             // If there is no receiver, the process is already ending.
@@ -169,15 +170,16 @@ impl Prepared {
 
     fn start_tasks(&self) {
         let context = self.context();
-        self.peers.spawn(context.disk.clone().watch());
-        self.peers.spawn(crate::metrics::window::keep_time());
-        self.peers.spawn(tasks::relieve_memory(context.clone()));
+        self.peers.spawn(task::boxed(context.disk.clone().watch()));
+        self.peers.spawn(task::boxed(crate::metrics::window::keep_time()));
+        self.peers.spawn(task::boxed(tasks::relieve_memory(context.clone())));
         // On a thread of the peers, so that busy clients can't delay it and let sessions expire.
-        self.peers.spawn(tasks::report_touched(context.clone()));
-        self.clients.spawn(tasks::store_journal_regularly(context.clone()));
+        self.peers.spawn(task::boxed(tasks::report_touched(context.clone())));
+        self.clients.spawn(task::boxed(tasks::store_journal_regularly(context.clone())));
 
         if let Some(interval) = context.cfg.storage.purge_interval {
-            self.clients.spawn(tasks::purge_regularly(Autopurge::new(&self.dirs, &context.cfg.storage), interval));
+            self.clients
+                .spawn(task::boxed(tasks::purge_regularly(Autopurge::new(&self.dirs, &context.cfg.storage), interval)));
         }
     }
 }

@@ -7,4 +7,5 @@ pub mod files;
 pub(crate) mod mailbox;
 pub(crate) mod memory_limit;
 pub mod printable;
+pub mod task;
 pub mod version;

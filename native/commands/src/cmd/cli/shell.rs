@@ -21,6 +21,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::runtime::Runtime;
 use zebu_core::client::ClientEvent;
 use zebu_server::platform::user;
+use zebu_server::support::task;
 
 /// How many commands the history file keeps.
 const MAX_HISTORY: usize = 1000;
@@ -258,7 +259,7 @@ impl Shell {
     /// Prints events as soon as they arrive, above the prompt.
     fn follow(&self, mut events: Events, printer: Arc<Mutex<Printer>>) {
         let (json, prints) = (self.json, Arc::clone(&self.prints_watches));
-        tokio::spawn(async move {
+        task::spawn(async move {
             while let Some(Incoming::Event(event)) = events.recv().await {
                 if let Some(text) = event_text(&event, json).filter(|_| prints.load(Ordering::Relaxed)) {
                     (printer.lock())(format!("{}\n", for_stdout(&text)));

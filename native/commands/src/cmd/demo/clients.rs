@@ -12,6 +12,7 @@ use zebu_core::sim::command::ClientId;
 use zebu_core::sim::view::{ClientView, TranscriptEntry};
 use zebu_core::stream::Item;
 use zebu_core::wire::client::Request;
+use zebu_server::support::task;
 
 /// One client for each letter.
 const MAX_CLIENTS: u32 = 26;
@@ -85,7 +86,7 @@ impl Client {
         let (sender, requests) = mpsc::channel(LINES);
         let client =
             Client { handle, servers, collector, id, transcript: VecDeque::new(), waiting: None, has_ended: false };
-        tokio::spawn(client.run(requests, events));
+        task::spawn(client.run(requests, events));
         sender
     }
 

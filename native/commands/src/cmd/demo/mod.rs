@@ -27,6 +27,7 @@ use plan::{FirstPorts, Plan, PortRange};
 use watch::{Change, Leader};
 use zebu_server::platform::signals::{Stop, StopSignals};
 use zebu_server::platform::user::KILL_COMMAND;
+use zebu_server::support::task;
 
 /// How long the servers may take to stop before they are killed.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(10);
@@ -111,7 +112,7 @@ async fn start(args: Args, lab: EmbeddedLab) -> Result<Demo, String> {
     let collector = Collector::start();
     let (sender, orders) = mpsc::channel(16);
     let live = Live::of(watch_servers(&plan, collector.clone()), Some(sender));
-    tokio::spawn(async move {
+    task::spawn(async move {
         if let Err(error) = routes::serve(listener, files, live, None).await {
             say_error!("the web server of the lab failed: {error}");
         }

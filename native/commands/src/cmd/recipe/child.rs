@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
 use zebu_server::platform::process::{self, Signal};
+use zebu_server::support::task;
 
 /// A running command.
 pub struct Child {
@@ -33,7 +34,7 @@ impl Child {
         if let Some(mut pipe) = process.stdin.take() {
             let input = input.to_vec();
             // Fails if the command doesn't read all of its input.
-            tokio::spawn(async move { pipe.write_all(&input).await });
+            task::spawn(async move { pipe.write_all(&input).await });
         }
         Ok(Child { name: name.clone(), process })
     }

@@ -15,6 +15,7 @@ use tokio::task::JoinHandle;
 use zebu_core::client::{ConnectString, HostPort};
 use zebu_live::health::Answer;
 use zebu_server::platform::user;
+use zebu_server::support::task;
 
 /// Show the role and state of each server of an ensemble.
 #[derive(Debug, clap::Args)]
@@ -90,7 +91,7 @@ fn execute(args: &Args) -> Result<Answer, String> {
             let asked: Vec<(HostPort, JoinHandle<Result<ServerStatus, StatusError>>)> = (args.servers.hosts.iter())
                 .map(|host| {
                     let ask = ServerStatus::ask(host.clone(), tls.clone(), inquiry.limit);
-                    (host.clone(), tokio::spawn(ask))
+                    (host.clone(), task::spawn(ask))
                 })
                 .collect();
             let mut servers = Vec::new();

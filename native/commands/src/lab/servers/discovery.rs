@@ -15,6 +15,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use zebu_core::client::HostPort;
 use zebu_core::config::Member;
+use zebu_server::support::task;
 
 /// The given addresses have this much time to answer, and to tell the usual ports.
 const HEAD_START: Duration = Duration::from_millis(300);
@@ -85,7 +86,7 @@ impl Search {
             if self.check(&address, &identity) {
                 self.remote.facts.lock().admin.get_or_insert(Port { address: address.clone(), is_given: false });
                 self.remote.wake.notify_one();
-                tokio::spawn(
+                task::spawn(
                     Source { servers: self.servers.clone(), address, guess: Some(self.remote.clone()) }.follow(),
                 );
             }

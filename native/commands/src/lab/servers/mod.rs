@@ -32,6 +32,7 @@ use zebu_core::config::Ensemble;
 use zebu_core::id::{ServerId, SessionId, Zxid};
 use zebu_core::sim::deployment::Timeouts;
 use zebu_live::incidents::Chronicle;
+use zebu_server::support::task;
 
 /// The most servers that are watched. A configuration could name any number.
 const MAX_SERVERS: usize = 32;
@@ -69,7 +70,7 @@ impl Servers {
         let servers = Servers { access: Arc::new(access), collector, began: Instant::now(), state };
 
         for address in given {
-            tokio::spawn(source::Source { servers: servers.clone(), address, guess: None }.follow());
+            task::spawn(source::Source { servers: servers.clone(), address, guess: None }.follow());
         }
         servers
     }
@@ -115,8 +116,8 @@ impl Servers {
         if !state.remotes.contains_key(&id) && state.remotes.len() < MAX_SERVERS {
             let remote = Arc::new(Remote::new(id, self.access.clone()));
             state.remotes.insert(id, remote.clone());
-            tokio::spawn(sampler::run(self.clone(), remote.clone()));
-            tokio::spawn(discovery::run(self.clone(), remote));
+            task::spawn(sampler::run(self.clone(), remote.clone()));
+            task::spawn(discovery::run(self.clone(), remote));
         }
         state.remotes.get(&id).cloned()
     }

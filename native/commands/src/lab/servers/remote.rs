@@ -18,6 +18,7 @@ use zebu_core::id::{ServerId, SessionId};
 use zebu_live::incidents::Journal;
 use zebu_live::unknown::{Known, Unknown};
 use zebu_server::support::clock::wall_millis;
+use zebu_server::support::task;
 
 /// How long a server may take for a question of the page.
 pub const PATIENCE: Duration = Duration::from_secs(8);
@@ -203,7 +204,7 @@ impl Remote {
 
     pub(super) fn close_idle_session(&self) {
         if let Some((handle, _)) = self.session.lock().take_if(|(_, used)| used.elapsed() > SESSION_IDLE) {
-            tokio::spawn(async move { handle.close(PATIENCE).await });
+            task::spawn(async move { handle.close(PATIENCE).await });
         }
     }
 }

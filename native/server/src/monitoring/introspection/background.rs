@@ -41,13 +41,14 @@ impl Queue {
         job: impl FnOnce(&ServerContext) -> T + Send + 'static,
     ) -> T {
         let (turn, context) = (self.0.lock().await, context.clone());
-        let running = tokio::task::spawn_blocking(move || {
+        // With a box, tokio's task is not compiled again for each job.
+        let job: Box<dyn FnOnce() -> T + Send> = Box::new(move || {
             // The job goes on if the client leaves.
             let _turn = turn;
             job(&context)
         });
 
-        match running.await {
+        match tokio::task::spawn_blocking(job).await {
             Ok(result) => result,
             Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
             // The runtime shuts down, and drops this task too.

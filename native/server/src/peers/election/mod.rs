@@ -15,6 +15,7 @@ use super::peer_security::{PeerSecurity, expect_message};
 use crate::config_file::{ServerLine, ZooCfg, bracketed};
 use crate::net::descriptors::share;
 use crate::net::listen::{self, ListenError, Listener};
+use crate::support::task;
 use bytes::{Bytes, BytesMut};
 use parking_lot::Mutex;
 use peer::{Deliver, KEEPALIVE_TIMEOUT, Peer, Rules};
@@ -80,7 +81,8 @@ impl Peers {
             return;
         }
         let peer = Arc::new(Peer::new(id, place));
-        let task = self.runtime.spawn(peer.clone().run(self.rules.clone(), self.deliver.clone())).abort_handle();
+        let task =
+            self.runtime.spawn(task::boxed(peer.clone().run(self.rules.clone(), self.deliver.clone()))).abort_handle();
         if let Some(old) = known.insert(id, PeerEntry { peer, task }) {
             old.task.abort();
             old.peer.end();
@@ -129,7 +131,7 @@ impl Election {
         peers.update(&cfg.servers);
 
         let accepting = peers.clone();
-        let spawn = move |listener| tokio::spawn(accept(listener, accepting.clone()));
+        let spawn = move |listener| task::spawn(accept(listener, accepting.clone()));
         let listener = PeerListener::start(PeerPort::Election, cfg, own, spawn).await?;
         Ok(Election { me: cfg.id, listener, peers, deliver })
     }
@@ -209,13 +211,13 @@ async fn accept(listener: Listener, peers: Arc<Peers>) {
             continue;
         }
         let peers = peers.clone();
-        handshakes.spawn(async move {
+        handshakes.spawn(task::boxed(async move {
             match timeout(peers.rules.handshake_timeout, greet(stream, remote, &peers)).await {
                 Ok(Ok(())) => {}
                 Ok(Err(why)) => warn!("election port: rejected connection from {remote}: {why}"),
                 Err(_) => warn!("election port: rejected connection from {remote}: it did not identify itself in time"),
             }
-        });
+        }));
     }
 }
 

@@ -6,6 +6,7 @@ use crate::net::listen;
 use crate::peers::channel::{Channel, Reader, Writer};
 use crate::peers::peer_security::{HandshakeError, PeerSecurity, expect_message, within};
 use crate::support::addresses::IpPreference;
+use crate::support::task;
 use bytes::{Bytes, BytesMut};
 use parking_lot::Mutex;
 use std::io;
@@ -271,7 +272,7 @@ impl Peer {
                 }
                 // The peer with the larger id opens the lasting connection. This one only asked for it.
                 Ok(channel) => {
-                    tokio::spawn(timeout(rules.connect_timeout, self.clone().close_call(channel)));
+                    task::spawn(timeout(rules.connect_timeout, self.clone().close_call(channel)));
                     self.count_call(rules.me);
 
                     // Another call would make the peer replace the connection that it is opening. On a slow link, that
@@ -363,7 +364,7 @@ impl Peer {
         let wake = Arc::new(Notify::new());
         deliver(Input::ElectionConnected { with: self.id });
         let (peer, woken, since) = (self.clone(), wake.clone(), Instant::now());
-        let task = tokio::spawn(async move {
+        let task = task::spawn(async move {
             let pulse = Pulse { heard: Mutex::new(since), asked: Mutex::new(since), wake: Notify::new() };
             let ended = tokio::select! {
                 ended = peer.receive(number, reader, received, deliver, &pulse) => ended,

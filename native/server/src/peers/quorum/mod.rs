@@ -27,6 +27,7 @@ use crate::store::shared_tree::SharedTree;
 use crate::support::addresses::IpPreference;
 use crate::support::mailbox::{Mailbox, packet_weight};
 use crate::support::memory_limit::usable_memory;
+use crate::support::task;
 use bytes::{Buf as _, Bytes, BytesMut};
 use history::HistoryFiles;
 use parking_lot::Mutex;
@@ -218,7 +219,7 @@ impl<Q: Send + 'static> Quorum<Q> {
             security,
         });
         let (accepting, slots) = (shared.clone(), Arc::new(Semaphore::new(share(MAX_CONNECTIONS))));
-        let spawn = move |listener| tokio::spawn(accept(listener, accepting.clone(), slots.clone()));
+        let spawn = move |listener| task::spawn(accept(listener, accepting.clone(), slots.clone()));
         let listener = PeerListener::start(PeerPort::Quorum, cfg, own, spawn).await?;
         let runtime = Handle::current();
         let files = HistoryFiles {
@@ -256,7 +257,7 @@ impl<Q: Send + 'static> Quorum<Q> {
             return;
         };
         let (shared, preference, limit) = (self.shared.clone(), self.preference, self.connect_timeout);
-        self.runtime.spawn(async move {
+        self.runtime.spawn(task::boxed(async move {
             match preference.connect(&host, port, limit).await {
                 Ok(stream) => {
                     listen::tune(&stream, shared.silence);
@@ -277,7 +278,7 @@ impl<Q: Send + 'static> Quorum<Q> {
                     shared.mailbox.push(Input::DialFailed { to });
                 }
             }
-        });
+        }));
     }
 
     /// Queues a packet, which is sent at the latest with the next [`Quorum::flush`]. It is lost if the connection has ended.
@@ -409,7 +410,7 @@ async fn accept<Q: Send + 'static>(listener: Listener, shared: Arc<Shared<Q>>, s
         };
         debug!("quorum port: accepted connection from {remote}");
         let shared = shared.clone();
-        tokio::spawn(async move {
+        task::spawn(async move {
             listen::tune(&stream, shared.silence);
             let handshake = async {
                 let Some(mut channel) = shared.security.accept(stream).await? else { return Ok(None) };
@@ -442,10 +443,10 @@ impl<Q: Send + 'static> Shared<Q> {
         let (channel, is_moved) = channel.move_to(&self.owner)?;
         let runtime = if is_moved { self.owner.clone() } else { Handle::current() };
         let shared = self.clone();
-        runtime.spawn(async move {
+        runtime.spawn(task::boxed(async move {
             shared.serve(channel, other, opened).await;
             drop(slot);
-        });
+        }));
         Ok(())
     }
 

@@ -4,6 +4,7 @@ use super::port::{ClientPort, ListenerMode};
 use crate::config_file::{ServerLine, ZooCfg};
 use crate::net::listen::{Listener, listen_soon};
 use crate::support::addresses::IpPreference;
+use crate::support::task;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use tokio::task::AbortHandle;
@@ -37,7 +38,7 @@ impl ClientListener {
         listener: Option<Listener>,
         cfg: &ZooCfg,
     ) -> ClientListener {
-        let task = listener.map(|l| runtime.spawn(port.clone().run(l, mode.clone())).abort_handle());
+        let task = listener.map(|l| runtime.spawn(task::boxed(port.clone().run(l, mode.clone()))).abort_handle());
         let (number, host, default_host) = match (&mode, &cfg.secure) {
             (ListenerMode::Tls(_), Some(secure)) => (secure.port, secure.host.clone(), secure.host.clone()),
             _ => (cfg.client_port, cfg.client_host.clone(), cfg.client_port_address.clone()),
@@ -67,7 +68,7 @@ impl ClientListener {
         }
         let (client_port, mode, at, backlog) = (self.port.clone(), self.mode.clone(), self.at.clone(), self.backlog);
         let (runtime, preference) = (self.runtime.clone(), self.preference);
-        self.runtime.spawn(async move {
+        self.runtime.spawn(task::boxed(async move {
             match listen_soon(host.as_deref(), preference, port, backlog, "client port", "this server's server.N line")
                 .await
             {
@@ -80,6 +81,6 @@ impl ClientListener {
                 }
                 Err(e) => error!("{e}. New clients can't connect until this is fixed"),
             }
-        });
+        }));
     }
 }

@@ -13,6 +13,7 @@ use crate::net::refusals::Refusals;
 use crate::platform::socket;
 use crate::ports::watch_cleanup;
 use crate::support::entropy;
+use crate::support::task;
 use crate::tls::{Tls, is_handshake, record_per_packet};
 use parking_lot::Mutex;
 use socket2::SockRef;
@@ -108,10 +109,10 @@ impl ClientPort {
             let (stream, remote) = accept(&listener, "client port").await;
             let remote = SocketAddr::new(remote.ip().to_canonical(), remote.port());
             match self.admit(&stream, remote) {
-                Ok(admitted) => tokio::spawn(admitted.serve(stream, mode.clone())),
+                Ok(admitted) => task::spawn(admitted.serve(stream, mode.clone())),
                 Err(limit) => {
                     let place = self.spare.take(remote.ip()).await;
-                    tokio::spawn(self.clone().serve_above(limit, place, stream, remote, mode.clone()))
+                    task::spawn(self.clone().serve_above(limit, place, stream, remote, mode.clone()))
                 }
             };
         }
