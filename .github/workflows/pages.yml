@@ -17,12 +17,12 @@ permissions:
   pages: write
   id-token: write
 
-concurrency:
-  group: pages
-
 jobs:
   publish:
     if: vars.PUBLISH_LAB == 'true' && github.ref_name == github.event.repository.default_branch
+    # On the job, so that a push to another branch can't cancel a waiting run.
+    concurrency:
+      group: pages
     runs-on: ubuntu-latest
     environment:
       name: github-pages
