@@ -22,7 +22,7 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(2400);
 const EXAMPLES: [&str; 3] = ["embedded", "leader_failure", "three_servers"];
 
 /// The most bytes that the first picture of the lab may need with Brotli.
-const LAB_BYTES: usize = 1_900_000;
+const LAB_BYTES: usize = 1_440_000;
 
 /// The number of seeds to simulate, divided among [`SIM_MODES`].
 const SIM_SEEDS: u64 = 12_000;
