@@ -69,7 +69,7 @@ test('the next program on the port is not answered for', async (context) => {
   for (const path of ['commands/ruok', '']) {
     Object.assign(host, { otherProgram: true, offline: false });
     await page.goto(`${host.url}${path}`);
-    assert.equal(await page.locator('body').innerText(), 'another program');
+    assert.equal(await page.locator('body').textContent(), 'another program');
     const workers = () => page.evaluate(async () => (await navigator.serviceWorker.getRegistrations()).length);
     while (path === '' && (await workers()) > 0) await page.waitForTimeout(50);
 

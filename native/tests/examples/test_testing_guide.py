@@ -21,7 +21,7 @@ def run(command, folder):
     path = f"{pathlib.Path(os.environ['ZEBU']).resolve().parent}{os.pathsep}{os.environ['PATH']}"
     environment = os.environ | {"PATH": path, "TMPDIR": str(temporary)}
 
-    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, timeout=300, check=False)
+    done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, timeout=300)
     assert done.returncode == 0, done.stdout + done.stderr
     assert list(temporary.glob("zebu-*")) == []
     return done.stdout
