@@ -18,6 +18,9 @@ use zebu_server::{Ensemble, EnsembleBuilder};
 /// How often to look whether the parent process still runs.
 const PARENT_CHECK: Duration = Duration::from_millis(200);
 
+/// Errors, and warnings about the settings. Tests stop servers on purpose, so the other warnings would mislead.
+const DEFAULT_LOG: &str = "error,zebu_server::run=warn";
+
 /// Arguments of `zebu ensemble`.
 #[derive(clap::Args, Debug)]
 #[command(after_help = "\
@@ -25,7 +28,9 @@ When the servers serve clients, one line of JSON is printed:
   {\"connect\":\"127.0.0.1:PORT,...\",\"leader\":3,\"servers\":[{\"address\":\"127.0.0.1:PORT\",\"id\":1,\"running\":true},...]}
 
 Each line of standard input is a request: `stop ID`, `restart ID` or `status`. The answer is such a line again, or
-{\"error\":\"...\"}. The servers stop, and their data is deleted, when the input is closed or the parent process ends.")]
+{\"error\":\"...\"}. The servers stop, and their data is deleted, when the input is closed or the parent process ends.
+
+Without --log, only errors and warnings about the settings are logged.")]
 pub struct Args {
     /// Number of voting servers. One is a standalone server.
     #[arg(default_value_t = 3)]
@@ -62,7 +67,7 @@ enum Input {
 
 /// Runs the servers until they are no longer needed. `log` is the log filter of the command line.
 pub fn run(args: Args, log: Option<&str>) -> ExitCode {
-    match start_log(log, "warn").map_err(Failure::Console).and_then(|()| serve(args)) {
+    match start_log(log, DEFAULT_LOG).map_err(Failure::Console).and_then(|()| serve(args)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             say_error!("zebu ensemble: {failure}");
