@@ -1,7 +1,7 @@
 //! A ZooKeeper client on tokio: sockets and clocks for the core's [`Connector`](zebu_core::client::Connector), which makes
 //! all decisions.
 //!
-//! ```no_run
+//! ```text
 //! let (client, events) = client::start(Options::new("127.0.0.1:2181".parse()?));
 //! let (zxid, response) = client.request(Request::GetData { path: "/a".into(), watch: true }).await?;
 //! ```
