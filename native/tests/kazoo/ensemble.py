@@ -126,6 +126,11 @@ class Server:
         self.process.wait()
         self.process = None
 
+    def pause(self):
+        """SIGSTOP. Returns when all threads have stopped; on a busy machine, some run on after the signal."""
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED)
+
     def stop(self):
         """SIGTERM; returns the exit code."""
         self.process.terminate()

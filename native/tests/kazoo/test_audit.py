@@ -73,7 +73,7 @@ class Audit(EnsembleTest):
         leader = self.make(size=2, syncLimit=60).start().leader()
         follower = self.ensemble.followers()[0]
         client = self.ensemble.client(leader)
-        follower.process.send_signal(signal.SIGSTOP)
+        follower.pause()
         os.waitpid(follower.process.pid, os.WUNTRACED)
         client.create_async("/unanswered")
         logs = list(leader.folder.glob("version-2/log.*"))

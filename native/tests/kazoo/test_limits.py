@@ -354,7 +354,7 @@ class Throttle(OwnEnsembleTest):
         first, second = (RawClient(leader.client_port, timeout_ms=10_000) for _ in range(2))
         followers = self.ensemble.followers()
         for follower in followers:
-            os.kill(follower.process.pid, signal.SIGSTOP)
+            follower.pause()
         answers = []
         asks = threading.Thread(target=lambda: answers.append(first.create(1, "/first")))
         try:

@@ -205,7 +205,7 @@ class Incidents(LiveTest):
         leader = self.begin().leader()
         time.sleep(0.5)
         frozen_ms = time.time() * 1000
-        leader.process.send_signal(signal.SIGSTOP)
+        leader.pause()
         others = [server for server in self.ensemble.servers.values() if server is not leader]
         wait_for("a new leader", lambda: {server.mode() for server in others} == {"leader", "follower"})
         leader.kill()
