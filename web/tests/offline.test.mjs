@@ -67,13 +67,16 @@ test('the next program on the port is not answered for', async (context) => {
   await page.waitForFunction(() => document.documentElement.dataset.kept);
 
   for (const path of ['commands/ruok', '']) {
+    // After a failed load, a tab goes to the browser's error page in its own time.
+    const tab = await page.context().newPage();
     Object.assign(host, { otherProgram: true, offline: false });
-    await page.goto(`${host.url}${path}`);
-    assert.equal(await page.locator('body').textContent(), 'another program');
-    const workers = () => page.evaluate(async () => (await navigator.serviceWorker.getRegistrations()).length);
-    while (path === '' && (await workers()) > 0) await page.waitForTimeout(50);
+    await tab.goto(`${host.url}${path}`);
+    assert.equal(await tab.locator('body').textContent(), 'another program');
+    const workers = () => tab.evaluate(async () => (await navigator.serviceWorker.getRegistrations()).length);
+    while (path === '' && (await workers()) > 0) await tab.waitForTimeout(50);
 
     host.offline = true;
-    await assert.rejects(page.reload(), /net::ERR/);
+    await assert.rejects(tab.reload(), /net::ERR/);
   }
+  await page.context().close();
 });

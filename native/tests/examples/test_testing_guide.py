@@ -35,7 +35,8 @@ def test_pytest(tmp_path):
 def test_junit(tmp_path):
     sources, class_path = ["ZebuExtension.java", "MajorityTest.java"], os.environ["JUNIT_CLASS_PATH"]
     write_examples("java", tmp_path, sources)
-    run(["javac", "-cp", class_path, *sources], tmp_path)
+    # One of Debian's jars contains sources, which javac would compile into that jar.
+    run(["javac", "-sourcepath", ".", "-d", ".", "-cp", class_path, *sources], tmp_path)
 
     launcher = ["org.junit.platform.console.ConsoleLauncher", "--select-class", "MajorityTest"]
     assert " 1 tests successful" in run(["java", "-cp", f"{class_path}:.", *launcher], tmp_path)
