@@ -1,7 +1,5 @@
 """The audit log has a line for every write of a client."""
 
-import os
-import signal
 
 from ensemble import PATIENCE, Ensemble, EnsembleTest, wait_for
 from kazoo.exceptions import NoNodeError
@@ -74,7 +72,6 @@ class Audit(EnsembleTest):
         follower = self.ensemble.followers()[0]
         client = self.ensemble.client(leader)
         follower.pause()
-        os.waitpid(follower.process.pid, os.WUNTRACED)
         client.create_async("/unanswered")
         logs = list(leader.folder.glob("version-2/log.*"))
         wait_for("the write is proposed", lambda: any(b"/unanswered" in log.read_bytes() for log in logs))
