@@ -7,7 +7,7 @@ use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, TcpStream};
 use std::time::Duration;
 
-/// A listener on this machine accepts at once. Windows takes two seconds to report that there is none.
+/// A local listener accepts at once. Without this limit, each free port would take two seconds on Windows.
 const LOCAL_CONNECT_TIMEOUT: Duration = Duration::from_millis(50);
 
 /// Checks that this process can listen on an address, and would take no connections from another program.
