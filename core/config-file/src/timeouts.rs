@@ -32,6 +32,27 @@ pub struct Timeouts {
     pub observer_wait: Duration,
 }
 
+impl Timeouts {
+    /// Those of the timeouts that the simulator uses.
+    pub fn simulated(&self) -> zebu_stream::Timeouts {
+        let millis = |time: Duration| u32::try_from(time.as_millis()).unwrap_or(u32::MAX);
+        let mut timeouts = zebu_stream::Timeouts::default();
+        timeouts.tick_ms = u32::try_from(self.tick_ms).unwrap_or(u32::MAX);
+        timeouts.init_limit = self.init_limit;
+        timeouts.sync_limit = self.sync_limit;
+        timeouts.connect_ms = millis(self.connect_timeout);
+        timeouts.min_notification_ms = millis(self.min_notification);
+        timeouts.max_notification_ms = millis(self.max_notification);
+        timeouts.observer_wait_ms = millis(self.observer_wait);
+
+        // Default limits stay unset, so that they follow a later change of the tick.
+        let (min, max) = timeouts.session_limits_ms();
+        timeouts.min_session_ms = Some(self.min_session_ms.unsigned_abs()).filter(|ms| *ms != min);
+        timeouts.max_session_ms = Some(self.max_session_ms.unsigned_abs()).filter(|ms| *ms != max);
+        timeouts
+    }
+}
+
 /// Reads them. Only a standalone server has defaults for `initLimit` and `syncLimit`.
 pub fn read(keys: &mut Keys<'_>, standalone: bool) -> Result<Timeouts, ConfigError> {
     let tick_ms = keys.number("tickTime", MILLIS)?.unwrap_or(3000);

@@ -10,16 +10,23 @@
 //! * [`shrink`] searches for a lost write, and reduces its run to a few faults.
 //! * [`stream`] carries the events of a real server to the same views.
 #![no_std]
+// A mirror measures its links even if nothing simulates them.
+#![cfg_attr(not(feature = "simulator"), allow(dead_code))]
 
 extern crate alloc;
 #[cfg(test)]
 extern crate std;
 
+#[cfg(feature = "simulator")]
 pub mod compare;
 #[cfg(feature = "checkpoint")]
 pub mod exhaustive;
+#[cfg(feature = "simulator")]
 pub mod explore;
+#[cfg(feature = "simulator")]
 pub mod scenario;
+#[cfg(feature = "simulator")]
 pub mod shrink;
+#[cfg(feature = "simulator")]
 pub mod sim;
 pub mod stream;

@@ -11,14 +11,13 @@ pub use files::MAX_SIZE;
 pub use remarks::Remark;
 
 use files::File;
-use std::time::Duration;
 use zebu_config_file::keys::Keys;
 use zebu_config_file::usage::Usage;
 use zebu_config_file::{dynamic, members, timeouts};
 use zebu_core::collections::BTreeSet;
 use zebu_core::config::Ensemble;
 use zebu_core::id::ServerId;
-use zebu_core::sim::deployment::{DeployedServer, Deployment, MAX_SITES, Site, Timeouts};
+use zebu_core::sim::deployment::{DeployedServer, Deployment, MAX_SITES, Site};
 
 const SITE_NAMES: [&str; MAX_SITES as usize] = ["A", "B", "C", "D", "E", "F"];
 
@@ -52,7 +51,7 @@ pub fn deployment(files: &[(&str, &[u8])]) -> Result<Import, ImportError> {
         remarks.push(Remark::DefaultTimeouts);
     } else {
         let standalone = members::stands_alone(keys, &members::lines_of(&ensemble))?;
-        deployment.timeouts = simulated_timeouts(&timeouts::read(keys, standalone)?);
+        deployment.timeouts = timeouts::read(keys, standalone)?.simulated();
         remarks.extend(standalone.then_some(Remark::Standalone));
     }
 
@@ -107,23 +106,4 @@ fn assign_sites(deployment: &mut Deployment) -> Option<Remark> {
         deployment.sites.push(Site { name: (*name).into(), clients });
     }
     (deployment.servers.len() > 1).then_some(if count > 1 { Remark::GroupsAsSites } else { Remark::OneSite })
-}
-
-/// Those of the timeouts that the simulator uses.
-pub fn simulated_timeouts(read: &timeouts::Timeouts) -> Timeouts {
-    let millis = |time: Duration| u32::try_from(time.as_millis()).unwrap_or(u32::MAX);
-    let mut timeouts = Timeouts::default();
-    timeouts.tick_ms = u32::try_from(read.tick_ms).unwrap_or(u32::MAX);
-    timeouts.init_limit = read.init_limit;
-    timeouts.sync_limit = read.sync_limit;
-    timeouts.connect_ms = millis(read.connect_timeout);
-    timeouts.min_notification_ms = millis(read.min_notification);
-    timeouts.max_notification_ms = millis(read.max_notification);
-    timeouts.observer_wait_ms = millis(read.observer_wait);
-
-    // Default limits stay unset, so that they follow a later change of the tick.
-    let (min, max) = timeouts.session_limits_ms();
-    timeouts.min_session_ms = Some(read.min_session_ms.unsigned_abs()).filter(|ms| *ms != min);
-    timeouts.max_session_ms = Some(read.max_session_ms.unsigned_abs()).filter(|ms| *ms != max);
-    timeouts
 }

@@ -2,8 +2,6 @@
 //! transactions, by the same code that applies them in a server.
 
 use super::links::Links;
-use crate::sim::origin::{Origin, OriginServer, Settings};
-use crate::sim::view::ClientView;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
@@ -16,9 +14,10 @@ use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::time::Instant;
 use zebu_protocol::tree::Tree;
 use zebu_protocol::wire::txn::{Txn, TxnBody};
+use zebu_stream::origin::{Origin, OriginServer};
 use zebu_stream::{
-    Annex, ExtendedStep, Item, LOG_ENTRIES, Observation, Presence, ServerMessage, ServerState, ServerStep, Summary,
-    Timeouts, Traffic, Unread,
+    Annex, ClientView, ExtendedStep, Item, LOG_ENTRIES, Observation, Presence, ServerMessage, ServerState, ServerStep,
+    Settings, Summary, Timeouts, Traffic, Unread,
 };
 
 /// The most bytes of applied transactions in each log.

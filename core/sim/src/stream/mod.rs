@@ -10,8 +10,10 @@
 
 mod links;
 mod mirror;
+#[cfg(feature = "simulator")]
 mod moment;
 mod presence;
+#[cfg(feature = "simulator")]
 mod view;
 
 pub use mirror::{Mirror, MirroredServer};

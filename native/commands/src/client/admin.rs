@@ -7,8 +7,8 @@ use axum::http::{HeaderValue, Request, StatusCode, header};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::time::Duration;
-use zebu_core::client::{ConnectError, HostPort};
-use zebu_core::id::Zxid;
+use zebu_client::client::{ConnectError, HostPort};
+use zebu_protocol::id::Zxid;
 use zebu_server::tls::ClientTls;
 
 /// The longest answer, bytes.

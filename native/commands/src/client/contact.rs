@@ -10,10 +10,10 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
-use zebu_core::client::HostPort;
-use zebu_core::config::Ensemble;
+use zebu_client::client::HostPort;
 use zebu_live::checkup::{self, Checkup};
 use zebu_live::health::Concern;
+use zebu_protocol::config::Ensemble;
 use zebu_server::tls::ClientTls;
 
 /// For so long, a status is only asked for at the client port. A silent server then takes one timeout, not two.

@@ -8,7 +8,7 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-use zebu_core::client::{ConnectError, HostPort};
+use zebu_client::client::{ConnectError, HostPort};
 use zebu_server::tls::ClientTls;
 
 /// How long a server may take to respond whether it has a quorum.

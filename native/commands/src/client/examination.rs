@@ -10,12 +10,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
-use zebu_core::config::Ensemble;
-use zebu_core::id::{ServerId, Zxid};
-use zebu_core::tree::path;
-use zebu_core::wire::client::Request;
 use zebu_live::checkup::Checkup;
 use zebu_live::health::{Concern, Evidence, Examined};
+use zebu_protocol::config::Ensemble;
+use zebu_protocol::id::{ServerId, Zxid};
+use zebu_protocol::tree::path;
+use zebu_protocol::wire::client::Request;
 
 /// The pauses between the readings of a server that can't check itself. Apache's server logs each of them.
 const PAUSES: [Duration; 2] = [Duration::from_millis(250), Duration::from_secs(1)];

@@ -4,8 +4,8 @@ use super::run;
 use super::status::{Command, Incoming, Options, Reply, Status};
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot, watch};
-use zebu_core::client::{Answer, ClientState, Credential, Ending, HostPort, RequestError};
-use zebu_core::wire::client::{Request, WatchType};
+use zebu_client::client::{Answer, ClientState, Credential, Ending, HostPort, RequestError};
+use zebu_protocol::wire::client::{Request, WatchType};
 use zebu_server::support::task;
 
 /// A handle to a running client. Clones share the session. When the last one is dropped, the client ends, and its session

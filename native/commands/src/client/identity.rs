@@ -9,15 +9,15 @@ use std::collections::BTreeMap;
 use std::str::FromStr;
 use std::time::Duration;
 use tokio::time::timeout;
-use zebu_core::client::HostPort;
-use zebu_core::config::{Ensemble, Member, MemberKind};
-use zebu_core::id::{ServerId, SessionId};
-use zebu_core::sim::deployment::Timeouts;
-use zebu_core::tree::path;
-use zebu_core::wire::client::{Request, Response};
+use zebu_client::client::HostPort;
 use zebu_live::checkup;
 use zebu_live::checkup::Checkup;
+use zebu_protocol::config::{Ensemble, Member, MemberKind};
+use zebu_protocol::id::{ServerId, SessionId};
+use zebu_protocol::tree::path;
+use zebu_protocol::wire::client::{Request, Response};
 use zebu_server::tls::ClientTls;
+use zebu_stream::Timeouts;
 
 /// Who a server is.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,4 +1,4 @@
-//! A ZooKeeper client on tokio: sockets and clocks for the core's [`Connector`](zebu_core::client::Connector), which makes
+//! A ZooKeeper client on tokio: sockets and clocks for the core's [`Connector`](zebu_client::client::Connector), which makes
 //! all decisions.
 //!
 //! ```text

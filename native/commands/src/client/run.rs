@@ -11,11 +11,11 @@ use std::task::{Context, Poll};
 use tokio::io::{AsyncReadExt as _, AsyncWrite};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::sleep_until;
-use zebu_core::client::{
+use zebu_client::client::{
     ClientEvent, ConnectError, Connector, ConnectorOutput, Ending, HostPort, RequestError, RequestId,
 };
-use zebu_core::rng::Rng;
-use zebu_core::wire::frame::split_frame;
+use zebu_protocol::rng::Rng;
+use zebu_protocol::wire::frame::split_frame;
 use zebu_server::support::clock::Clock;
 use zebu_server::support::entropy;
 use zebu_server::tls::ClientTls;
@@ -146,7 +146,7 @@ impl Socket {
 
 impl Runner {
     /// Calls the connector and executes its outputs.
-    fn step(&mut self, call: impl FnOnce(&mut Connector, zebu_core::time::Instant, &mut Vec<ConnectorOutput>)) {
+    fn step(&mut self, call: impl FnOnce(&mut Connector, zebu_protocol::time::Instant, &mut Vec<ConnectorOutput>)) {
         let now = self.clock.now().mono;
         let mut out = Vec::new();
         call(&mut self.connector, now, &mut out);

@@ -5,8 +5,8 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 use tokio::time::timeout;
-use zebu_core::client::{ConnectError, HostPort};
-use zebu_core::id::Zxid;
+use zebu_client::client::{ConnectError, HostPort};
+use zebu_protocol::id::Zxid;
 use zebu_server::tls::ClientTls;
 
 /// The role in which a server serves clients.

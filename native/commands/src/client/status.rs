@@ -2,11 +2,11 @@
 
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
-use zebu_core::client::{
+use zebu_client::client::{
     Answer, ClientEvent, ClientState, ConnectString, Credential, HostPort, RequestError, SaslUser,
 };
-use zebu_core::id::SessionId;
-use zebu_core::wire::client::{Request, WatchType};
+use zebu_protocol::id::SessionId;
+use zebu_protocol::wire::client::{Request, WatchType};
 use zebu_server::tls::ClientTls;
 
 /// The settings of a client.

@@ -5,13 +5,13 @@ use bytes::{Bytes, BytesMut};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
-use zebu_core::client::{ClientEvent, ClientState, Credential, Ending, RequestError};
-use zebu_core::error::ZkError;
-use zebu_core::id::SessionId;
-use zebu_core::id::Zxid;
-use zebu_core::wire::client::Request;
-use zebu_core::wire::client::{ConnectRequest, ConnectResponse, RequestHeader, Response, reply_frame, xid};
-use zebu_core::wire::frame::split_frame;
+use zebu_client::client::{ClientEvent, ClientState, Credential, Ending, RequestError};
+use zebu_protocol::error::ZkError;
+use zebu_protocol::id::SessionId;
+use zebu_protocol::id::Zxid;
+use zebu_protocol::wire::client::Request;
+use zebu_protocol::wire::client::{ConnectRequest, ConnectResponse, RequestHeader, Response, reply_frame, xid};
+use zebu_protocol::wire::frame::split_frame;
 
 pub(crate) async fn frame(stream: &mut TcpStream, buffer: &mut BytesMut) -> Option<Bytes> {
     loop {
@@ -147,7 +147,7 @@ async fn the_status_says_why_a_server_cant_be_used() {
 async fn a_session_and_its_ephemeral_znode_survive_a_rolling_restart() {
     let mut ensemble = zebu_server::Ensemble::start(3).unwrap();
     let (client, _events) = start(Options { timeout: Duration::from_secs(40), ..options(&ensemble.connect_string()) });
-    let request = |text| client.request(zebu_core::client::command_line::parse(text).unwrap());
+    let request = |text| client.request(zebu_client::client::command_line::parse(text).unwrap());
     request("create -e /mine x").await.unwrap();
 
     for id in 1..=3 {

@@ -6,7 +6,7 @@ use std::fs;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use zebu_core::config::MemberKind;
+use zebu_protocol::config::MemberKind;
 use zebu_server::config_file::{MAX_ID, ServerLine, SessionSecrets, bracketed};
 use zebu_server::platform::file::{create_dirs, with_mode};
 use zebu_server::platform::user::shell_word;

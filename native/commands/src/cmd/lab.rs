@@ -15,11 +15,11 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use tokio::net::TcpListener;
-use zebu_core::client::HostPort;
-use zebu_core::stream::{self, Decoder};
+use zebu_client::client::HostPort;
 use zebu_server::platform::socket::check_free;
 use zebu_server::stream::Filter;
 use zebu_server::support::entropy;
+use zebu_stream::Decoder;
 
 /// The default of `admin.serverPort`.
 const ADMIN_PORT: u16 = 8080;
@@ -179,7 +179,7 @@ fn read_data(args: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
     if args.no_contents {
         origin.remove_contents()?;
     }
-    let mut bytes = stream::begin();
+    let mut bytes = zebu_stream::begin();
     origin.encode_with(&settings, &mut bytes);
     if bytes.len() > Decoder::MAX_RECORD {
         let (size, limit) = (bytes.len() >> 20, Decoder::MAX_RECORD >> 20);
@@ -194,7 +194,7 @@ fn read_data(args: &Args) -> Result<Vec<u8>, Box<dyn Error>> {
 
 #[cfg(feature = "recording")]
 fn read_recordings(args: &Args) -> Result<Live, Box<dyn Error>> {
-    let at = args.at.map(|at| zebu_core::time::Instant(at.as_microsecond().max(0).unsigned_abs()));
+    let at = args.at.map(|at| zebu_protocol::time::Instant(at.as_microsecond().max(0).unsigned_abs()));
     let recordings = crate::lab::recordings::Recordings::open(&args.recording, &args.filter, at)?;
     Ok(Live::Recordings(recordings.into()))
 }
@@ -208,12 +208,12 @@ fn read_recordings(_: &Args) -> Result<Live, Box<dyn Error>> {
 mod tests {
     use super::*;
     use clap::Parser as _;
-    use zebu_core::disk::names::Compression;
-    use zebu_core::disk::txn_log;
-    use zebu_core::id::{SessionId, Zxid};
-    use zebu_core::tree::Tree;
-    use zebu_core::wire::record::{Acl, Id, perms};
-    use zebu_core::wire::txn::{Txn, TxnBody, TxnHeader};
+    use zebu_protocol::disk::names::Compression;
+    use zebu_protocol::disk::txn_log;
+    use zebu_protocol::id::{SessionId, Zxid};
+    use zebu_protocol::tree::Tree;
+    use zebu_protocol::wire::record::{Acl, Id, perms};
+    use zebu_protocol::wire::txn::{Txn, TxnBody, TxnHeader};
     use zebu_server::store::snapshots;
 
     #[derive(clap::Parser)]

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 use tokio::net::TcpStream;
-use zebu_core::client::HostPort;
+use zebu_client::client::HostPort;
 use zebu_server::config_file::{ConfigError, JavaArgs, ZooCfg};
 
 const TIMEOUT: Duration = Duration::from_secs(3);

@@ -1,8 +1,9 @@
 //! The latest steps of an ensemble in their common order. Older steps are replaced by the state that they led to.
 
 use std::collections::{BTreeMap, VecDeque};
-use zebu_core::stream::{self, Annex, Decoder, ExtendedStep, Header, Mirror, Record, Source};
-use zebu_core::time::Instant;
+use zebu_protocol::time::Instant;
+use zebu_sim::stream::Mirror;
+use zebu_stream::{Annex, Decoder, ExtendedStep, Header, Record, Source};
 
 /// The limits of a capture. The lab can hold twice as much.
 const MAX_STEPS: usize = 40_000;
@@ -71,7 +72,7 @@ impl Capture {
     pub fn read(&self, from: u64, source: Source) -> Vec<u8> {
         let is_continued = (self.first..=self.end()).contains(&from);
         let warnings = self.warnings.iter().map(|(subject, problem)| format!("{subject}: {problem}")).collect();
-        let mut out = stream::begin();
+        let mut out = zebu_stream::begin();
         Header { source, is_continued, next: self.end(), began_ms: self.began_ms, open_at: self.open_at, warnings }
             .encode_with(self.annex.as_ref(), &mut out);
         if let Some(before) = self.before.as_ref().filter(|_| !is_continued) {
@@ -86,7 +87,7 @@ impl Capture {
 /// Decodes steps that this program has encoded.
 pub(super) fn steps_in(bytes: &[u8]) -> impl Iterator<Item = ExtendedStep> {
     let (mut decoder, mut pieces) = (Decoder::default(), bytes.chunks(64 << 10));
-    decoder.push(&stream::begin());
+    decoder.push(&zebu_stream::begin());
     std::iter::from_fn(move || {
         loop {
             match decoder.next_record().ok()? {
@@ -101,10 +102,10 @@ pub(super) fn steps_in(bytes: &[u8]) -> impl Iterator<Item = ExtendedStep> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::id::ServerId;
     use zebu_core::sim::WorldSpec;
-    use zebu_core::sim::origin::Settings;
-    use zebu_core::stream::{Item, Step};
+    use zebu_protocol::id::ServerId;
+    use zebu_stream::Settings;
+    use zebu_stream::{Item, ServerStep};
 
     #[test]
     fn a_late_reader_gets_the_state_instead_of_the_dropped_steps() {
@@ -115,11 +116,11 @@ mod tests {
         let mut settings = Some(Settings::of(&config, &config.ensemble));
         for at in 0..2 * MAX_STEPS as u64 {
             capture.push(
-                &Step { at: Instant(at), server: ServerId::NONE, items: std::mem::take(&mut items) }
+                &ServerStep { at: Instant(at), server: ServerId::NONE, items: std::mem::take(&mut items) }
                     .with(settings.take()),
             );
         }
-        let read = |from| steps_in(&capture.read(from, Source::Demo)[stream::begin().len()..]).collect::<Vec<_>>();
+        let read = |from| steps_in(&capture.read(from, Source::Demo)[zebu_stream::begin().len()..]).collect::<Vec<_>>();
         assert_eq!(read(capture.end() - 3).len(), 3);
         let (all, mut mirror) = (read(start), Mirror::default());
         all.iter().for_each(|step| mirror.apply_extended(step));
@@ -132,7 +133,7 @@ mod tests {
         let mut capture = Capture::new(5);
         let start = capture.end();
         let mut step =
-            Step { at: Instant::ZERO, server: ServerId(1), items: vec![Item::Summarising(false); 20] }.with(None);
+            ServerStep { at: Instant::ZERO, server: ServerId(1), items: vec![Item::Summarising(false); 20] }.with(None);
         for at in 0..50_000 {
             step = step.moved_to(Instant(at));
             capture.push(&step);
@@ -141,7 +142,7 @@ mod tests {
         assert!(capture.before.is_some());
         assert_eq!(capture.bytes, capture.steps.iter().map(|step| step.len()).sum::<usize>());
         let newest = capture.read(start + 49_999, Source::Demo);
-        let times: Vec<_> = steps_in(&newest[stream::begin().len()..]).map(|step| step.at).collect();
+        let times: Vec<_> = steps_in(&newest[zebu_stream::begin().len()..]).map(|step| step.at).collect();
         assert_eq!(times, [step.at]);
     }
 }

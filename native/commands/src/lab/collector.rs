@@ -6,11 +6,11 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
-use zebu_core::id::ServerId;
-use zebu_core::stream::{ExtendedStep, Item, Step};
-use zebu_core::time::Instant;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::time::Instant;
 use zebu_server::support::clock::Clock;
 use zebu_server::support::task;
+use zebu_stream::{ExtendedStep, Item, ServerStep};
 
 /// How long a step waits for earlier steps of other servers.
 pub(super) const DELAY: Duration = Duration::from_millis(20);
@@ -67,7 +67,7 @@ impl Collector {
 
     /// Adds something that happens now.
     pub fn report(&self, server: ServerId, items: Vec<Item>) {
-        self.add(Step { at: self.now(), server, items }.with(None));
+        self.add(ServerStep { at: self.now(), server, items }.with(None));
     }
 
     /// Sets or clears the problem that the lab shows about a subject. Returns whether that is a change.

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
-use zebu_core::id::ServerId;
-use zebu_core::stream::{ExtendedStep, Flights, Item, Message};
-use zebu_core::time::Instant;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::time::Instant;
+use zebu_stream::{ExtendedStep, Flights, Item, ServerMessage};
 
 /// How far aligned clocks may still differ, and how long an arrival waits for the report of its sender.
 const TOLERANCE: Duration = Duration::from_millis(300);
@@ -79,7 +79,7 @@ impl Merger {
     }
 
     /// The message that a server receives in its next step, unless it is in flight.
-    fn unsent_arrival(&self, server: ServerId) -> Option<&Message> {
+    fn unsent_arrival(&self, server: ServerId) -> Option<&ServerMessage> {
         self.lanes.get(&server)?.steps.front()?.items.iter().find_map(|item| match item {
             Item::Received(message) if !self.flights.has(server, message) => Some(message),
             _ => None,
@@ -90,13 +90,13 @@ impl Merger {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::id::Zxid;
-    use zebu_core::stream::Step;
-    use zebu_core::wire::peer::PeerMsg;
+    use zebu_protocol::id::Zxid;
+    use zebu_protocol::wire::peer::PeerMsg;
+    use zebu_stream::ServerStep;
 
-    fn step(at: u64, server: i64, item: fn(Message) -> Item, peer: i64, zxid: i64) -> ExtendedStep {
-        let message = Message::of_packet(ServerId(peer), &PeerMsg::Commit { zxid: Zxid(zxid) });
-        Step { at: Instant(at), server: ServerId(server), items: vec![item(message)] }.with(None)
+    fn step(at: u64, server: i64, item: fn(ServerMessage) -> Item, peer: i64, zxid: i64) -> ExtendedStep {
+        let message = ServerMessage::of_packet(ServerId(peer), &PeerMsg::Commit { zxid: Zxid(zxid) });
+        ServerStep { at: Instant(at), server: ServerId(server), items: vec![item(message)] }.with(None)
     }
 
     fn order(merger: &mut Merger, horizon: u64) -> Vec<(u64, i64)> {

@@ -2,6 +2,7 @@
 
 pub mod capture;
 pub mod collector;
+pub mod command;
 pub mod data_folder;
 pub mod files;
 #[cfg(feature = "tools")]

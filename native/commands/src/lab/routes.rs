@@ -1,6 +1,7 @@
 //! The routes of the lab's live mode, and their protection against other web pages.
 
 use super::capture::Capture;
+use super::command::Command;
 use super::files::{self, LabFiles};
 use super::questions::Questions;
 #[cfg(feature = "recording")]
@@ -19,8 +20,7 @@ use std::time::Duration;
 use subtle::ConstantTimeEq as _;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, oneshot, watch};
-use zebu_core::sim::command::Command;
-use zebu_core::stream::Source;
+use zebu_stream::Source;
 
 /// How long a request for steps waits for new ones.
 const POLL: Duration = Duration::from_secs(1);
@@ -101,7 +101,10 @@ async fn answer(live: Live, is_local: bool, request: Request) -> Result<Bytes, (
             let invalid = |why: String| (StatusCode::BAD_REQUEST, format!("invalid command: {why}"));
             let body =
                 axum::body::to_bytes(request.into_body(), MAX_COMMAND).await.map_err(|e| invalid(e.to_string()))?;
-            let command = serde_json::from_slice(&body).map_err(|e| invalid(e.to_string()))?;
+            let Some(command) = Command::read(&body).map_err(|e| invalid(e.to_string()))? else {
+                return Err((StatusCode::CONFLICT, "this action only works in a simulation".into()));
+            };
+
             let (reply, result) = oneshot::channel();
             // If the demo has ended, `reply` is dropped.
             drop(orders.send((command, reply)).await);

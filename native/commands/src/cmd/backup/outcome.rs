@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use std::fmt::Display;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use zebu_core::wire::txn::{Txn, TxnBody};
+use zebu_protocol::wire::txn::{Txn, TxnBody};
 use zebu_server::store::backup::Backup;
 
 /// A file that was written.

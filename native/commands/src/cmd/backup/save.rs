@@ -14,7 +14,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
-use zebu_core::id::Zxid;
+use zebu_protocol::id::Zxid;
 use zebu_server::config_file::JavaArgs;
 use zebu_server::platform::file::SyncExt as _;
 use zebu_server::store::backup::{Backup, Consistency};

@@ -11,7 +11,7 @@ use super::template::{self, Template};
 use super::workload::{self, Workload, at_least_one};
 use bytes::BytesMut;
 use std::time::{Duration, Instant};
-use zebu_core::wire::client::Request;
+use zebu_protocol::wire::client::Request;
 
 /// The most deletes in flight of a client.
 const MAX_DELETES: usize = 100;

@@ -12,9 +12,9 @@ use super::watch::{ask_all, wait_for};
 use super::workload::{self, Workload};
 use std::ops::Range;
 use std::time::{Duration, Instant};
-use zebu_core::wire::client::{Request, xid};
-use zebu_core::wire::op::OpCode;
-use zebu_core::wire::record::Acl;
+use zebu_protocol::wire::client::{Request, xid};
+use zebu_protocol::wire::op::OpCode;
+use zebu_protocol::wire::record::Acl;
 
 const EPHEMERAL_SEQUENTIAL: i32 = 3;
 

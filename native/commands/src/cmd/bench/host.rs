@@ -6,7 +6,7 @@ use std::fmt;
 use std::io::{self, Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs as _};
 use std::time::Duration;
-use zebu_core::client::HostPort;
+use zebu_client::client::HostPort;
 use zebu_server::tls::{ClientTls, TlsCodec};
 
 /// A server, and how to reach it.

@@ -11,7 +11,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread::{scope, sleep};
 use std::time::{Duration, Instant};
-use zebu_core::wire::client::{ConnectResponse, Request};
+use zebu_protocol::wire::client::{ConnectResponse, Request};
 use zebu_server::platform::process::{self, Signal};
 use zebu_server::platform::user;
 

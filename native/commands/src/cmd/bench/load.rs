@@ -10,7 +10,7 @@ use bytes::BytesMut;
 use hdrhistogram::Histogram;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
-use zebu_core::wire::client::xid;
+use zebu_protocol::wire::client::xid;
 
 /// The most requests in flight on a connection of an open loop. Further requests wait, and their latency grows.
 const MAX_OPEN: usize = 1000;

@@ -10,8 +10,8 @@ use super::template::{self, Template};
 use super::workload::{self, Loop, Workload};
 use bytes::BytesMut;
 use std::time::{Duration, Instant};
-use zebu_core::rng::Rng;
-use zebu_core::wire::client::Request;
+use zebu_protocol::rng::Rng;
+use zebu_protocol::wire::client::Request;
 
 /// Read and write a set of znodes.
 #[derive(Debug, clap::Args)]

@@ -32,9 +32,9 @@ use std::process::ExitCode;
 use std::time::Instant;
 use target::Target;
 use workload::Workload;
-use zebu_core::client::ConnectString;
-use zebu_core::error::ZkError;
-use zebu_core::wire::client::Request;
+use zebu_client::client::ConnectString;
+use zebu_protocol::error::ZkError;
+use zebu_protocol::wire::client::Request;
 
 /// Benchmark Zebu or any other ZooKeeper server.
 #[derive(Debug, clap::Args)]

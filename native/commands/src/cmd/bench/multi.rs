@@ -9,8 +9,8 @@ use super::target::Target;
 use super::template;
 use super::workload::{self, Workload};
 use bytes::BytesMut;
-use zebu_core::rng::Rng;
-use zebu_core::wire::client::{Request, request_frame};
+use zebu_protocol::rng::Rng;
+use zebu_protocol::wire::client::{Request, request_frame};
 
 const TABLES: u64 = 100;
 const CONNECTIONS: usize = 4;

@@ -8,7 +8,7 @@ use bytes::{Bytes, BytesMut};
 use std::io::{self, ErrorKind, Read as _, Write as _};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
-use zebu_core::wire::client::{ConnectResponse, Request, request_frame, xid};
+use zebu_protocol::wire::client::{ConnectResponse, Request, request_frame, xid};
 use zebu_server::platform::poller::{Poller, Ready, Stream};
 use zebu_server::platform::socket::raise_descriptor_limit;
 use zebu_server::tls::TlsCodec;
@@ -323,7 +323,7 @@ impl Pool {
     }
 }
 
-/// Parses a [`zebu_core::wire::client::ReplyHeader`] without copying.
+/// Parses a [`zebu_protocol::wire::client::ReplyHeader`] without copying.
 fn reply(frame: &[u8]) -> Option<Reply<'_>> {
     let (xid, rest) = frame.split_first_chunk::<4>()?;
     let (_zxid, rest) = rest.split_first_chunk::<8>()?;
@@ -334,9 +334,9 @@ fn reply(frame: &[u8]) -> Option<Reply<'_>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::error::ZkError;
-    use zebu_core::id::Zxid;
-    use zebu_core::wire::client::{Response, reply_frame};
+    use zebu_protocol::error::ZkError;
+    use zebu_protocol::id::Zxid;
+    use zebu_protocol::wire::client::{Response, reply_frame};
 
     #[test]
     fn reply_headers_are_parsed_as_encoded() {

@@ -9,7 +9,7 @@ use serde::Serialize;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::Path;
-use zebu_core::rng::Rng;
+use zebu_protocol::rng::Rng;
 
 /// Bootstrap samples for a confidence interval.
 const RESAMPLES: usize = 10_000;

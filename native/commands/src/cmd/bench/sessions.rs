@@ -9,7 +9,7 @@ use super::target::{REQUEST_TIMEOUT, Target};
 use super::template::Template;
 use super::workload::{self, Workload, at_least_one};
 use std::time::{Duration, Instant};
-use zebu_core::wire::client::Request;
+use zebu_protocol::wire::client::Request;
 
 /// Open and close sessions.
 #[derive(Debug, clap::Args)]

@@ -8,11 +8,11 @@ use crate::client::server_status::{Role, ServerStatus};
 use bytes::Bytes;
 use std::io::ErrorKind;
 use std::time::{Duration, Instant};
-use zebu_core::client::ConnectString;
-use zebu_core::error::ZkError;
-use zebu_core::id::{SessionId, Zxid};
-use zebu_core::wire::client::{ConnectRequest, ConnectResponse, ReplyHeader, Request, request_frame};
-use zebu_core::wire::frame::split_frame;
+use zebu_client::client::ConnectString;
+use zebu_protocol::error::ZkError;
+use zebu_protocol::id::{SessionId, Zxid};
+use zebu_protocol::wire::client::{ConnectRequest, ConnectResponse, ReplyHeader, Request, request_frame};
+use zebu_protocol::wire::frame::split_frame;
 use zebu_server::tls::ClientTls;
 
 /// How long connecting, a handshake or one request may take.

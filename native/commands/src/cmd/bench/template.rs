@@ -1,10 +1,10 @@
 //! Requests that are encoded only once. Each copy gets its own xid and its own number in the path.
 
 use bytes::{Bytes, BytesMut};
-use zebu_core::rng::Rng;
-use zebu_core::wire::client::{Request, request_frame};
-use zebu_core::wire::op::OpCode;
-use zebu_core::wire::record::Acl;
+use zebu_protocol::rng::Rng;
+use zebu_protocol::wire::client::{Request, request_frame};
+use zebu_protocol::wire::op::OpCode;
+use zebu_protocol::wire::record::Acl;
 
 /// The digits of the number at the end of a path.
 const DIGITS: usize = 9;

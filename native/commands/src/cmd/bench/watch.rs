@@ -11,7 +11,7 @@ use super::workload::{self, Workload, at_least_one};
 use bytes::Bytes;
 use std::ops::Range;
 use std::time::Instant;
-use zebu_core::wire::client::{AddWatchMode, Request, xid};
+use zebu_protocol::wire::client::{AddWatchMode, Request, xid};
 
 /// Send watch events to many sessions at once.
 #[derive(Debug, clap::Args)]
@@ -162,7 +162,7 @@ impl Workload for Options {
     fn clean(&self, target: &Target, root: &str, _: &Progress) -> Result<(), BenchError> {
         let mut session = target.session()?;
         let request = Request::Delete { path: Options::path(root), version: -1 };
-        session.must("delete a znode", &request, &[zebu_core::error::ZkError::NoNode])?;
+        session.must("delete a znode", &request, &[zebu_protocol::error::ZkError::NoNode])?;
         session.close()
     }
 }

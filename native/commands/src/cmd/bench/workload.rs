@@ -9,8 +9,8 @@ use super::target::Target;
 use super::template::{self, Template};
 use bytes::BytesMut;
 use std::time::Instant;
-use zebu_core::error::ZkError;
-use zebu_core::wire::client::Request;
+use zebu_protocol::error::ZkError;
+use zebu_protocol::wire::client::Request;
 
 /// Connections and requests in flight on each, for preparing and cleaning up.
 const AROUND: (usize, usize) = (4, 100);

@@ -5,8 +5,8 @@ use super::client_configuration;
 use crate::output::say_error;
 use std::fs;
 use std::path::{Path, PathBuf};
-use zebu_core::client::SaslUser;
-use zebu_core::config::Secret;
+use zebu_client::client::SaslUser;
+use zebu_protocol::config::Secret;
 use zebu_server::config_file::{self, Store};
 use zebu_server::tls::{ClientTls, ClientTlsCfg};
 

@@ -3,7 +3,7 @@
 use crate::output::say_error;
 use std::collections::BTreeMap;
 use std::path::Path;
-use zebu_core::config::Secret;
+use zebu_protocol::config::Secret;
 use zebu_server::config_file::{ConfigError, Store, parse_properties};
 use zebu_server::tls::ClientTlsCfg;
 

@@ -9,7 +9,7 @@ use rustyline::validate::Validator;
 use rustyline::{Context, Result};
 use std::time::Duration;
 use tokio::runtime;
-use zebu_core::wire::client::{Request, Response};
+use zebu_protocol::wire::client::{Request, Response};
 
 /// How long to wait for a znode's children before giving up the completion.
 const COMPLETION_TIMEOUT: Duration = Duration::from_secs(2);

@@ -7,14 +7,14 @@ use super::table::{Name, Parsed, UsageError};
 use base64ct::{Base64, Base64Unpadded, Encoding as _};
 use bytes::Bytes;
 use serde_json::{Value, json};
-use zebu_core::client::access;
-use zebu_core::client::quota::Limits;
-use zebu_core::client::{Credential, RequestError};
-use zebu_core::error::ZkError;
-use zebu_core::tree::path;
-use zebu_core::wire::client::{AddWatchMode, OpResult, Request, Response, WatchType};
-use zebu_core::wire::op::{CreateMode, OpCode};
-use zebu_core::wire::record::{Acl, Stat};
+use zebu_client::client::access;
+use zebu_client::client::quota::Limits;
+use zebu_client::client::{Credential, RequestError};
+use zebu_protocol::error::ZkError;
+use zebu_protocol::tree::path;
+use zebu_protocol::wire::client::{AddWatchMode, OpResult, Request, Response, WatchType};
+use zebu_protocol::wire::op::{CreateMode, OpCode};
+use zebu_protocol::wire::record::{Acl, Stat};
 
 /// The longest TTL: 40 bits of milliseconds.
 const MAX_TTL: i64 = 0xff_ffff_ffff;

@@ -3,8 +3,8 @@
 use super::table::UsageError;
 use serde_json::{Value, json};
 use std::fmt;
-use zebu_core::client::RequestError;
-use zebu_core::error::ZkError;
+use zebu_client::client::RequestError;
+use zebu_protocol::error::ZkError;
 
 /// Why a command failed.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -20,7 +20,7 @@ use shell::{LineResult, Shell};
 use std::io::{BufRead as _, IsTerminal as _};
 use std::process::ExitCode;
 use std::time::Duration;
-use zebu_core::client::{ConnectString, Credential};
+use zebu_client::client::{ConnectString, Credential};
 
 /// Open a shell for a ZooKeeper server, or run a single command.
 #[derive(Debug, clap::Args)]

@@ -2,12 +2,12 @@
 
 use super::failure::Failure;
 use super::session::{Session, join, odd};
-use zebu_core::client::quota::{self, LIMITS, Limits, STATS};
-use zebu_core::error::ZkError;
-use zebu_core::tree::path;
-use zebu_core::wire::client::{Request, Response};
-use zebu_core::wire::op::{CreateMode, OpCode};
-use zebu_core::wire::record::Acl;
+use zebu_client::client::quota::{self, LIMITS, Limits, STATS};
+use zebu_protocol::error::ZkError;
+use zebu_protocol::tree::path;
+use zebu_protocol::wire::client::{Request, Response};
+use zebu_protocol::wire::op::{CreateMode, OpCode};
+use zebu_protocol::wire::record::Acl;
 
 /// The quota that `listquota` prints.
 pub struct Quota {

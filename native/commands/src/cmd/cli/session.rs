@@ -4,11 +4,11 @@ use super::failure::Failure;
 use crate::client::{Events, Handle, Options, start};
 use std::collections::VecDeque;
 use std::time::Duration;
-use zebu_core::client::{ClientState, Credential, RequestError};
-use zebu_core::error::ZkError;
-use zebu_core::tree::path;
-use zebu_core::wire::client::{Request, Response};
-use zebu_core::wire::record::Stat;
+use zebu_client::client::{ClientState, Credential, RequestError};
+use zebu_protocol::error::ZkError;
+use zebu_protocol::tree::path;
+use zebu_protocol::wire::client::{Request, Response};
+use zebu_protocol::wire::record::Stat;
 
 /// How long closing the session may take.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);

@@ -19,7 +19,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::runtime::Runtime;
-use zebu_core::client::ClientEvent;
+use zebu_client::client::ClientEvent;
 use zebu_server::platform::user;
 use zebu_server::support::task;
 
@@ -241,7 +241,7 @@ impl Shell {
         let mut options = self.session.options.clone();
         if let Some(text) = parsed.arg(0) {
             options.to =
-                text.parse().map_err(|error: zebu_core::client::HostError| Failure::Rule(error.to_string()))?;
+                text.parse().map_err(|error: zebu_client::client::HostError| Failure::Rule(error.to_string()))?;
         }
         self.close().await;
         self.print_events();

@@ -4,9 +4,9 @@ use base64ct::{Base64, Encoding as _};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
-use zebu_core::client::{ClientEvent, Ending, access};
-use zebu_core::wire::client::EventKind;
-use zebu_core::wire::record::{Acl, Stat};
+use zebu_client::client::{ClientEvent, Ending, access};
+use zebu_protocol::wire::client::EventKind;
+use zebu_protocol::wire::record::{Acl, Stat};
 use zebu_server::support::printable::printable;
 
 /// A point in time as Java's `Date` writes it, in the local time zone.
@@ -145,8 +145,8 @@ pub fn event_json(event: &ClientEvent) -> Option<Value> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::id::Zxid;
-    use zebu_core::wire::client::WatcherEvent;
+    use zebu_protocol::id::Zxid;
+    use zebu_protocol::wire::client::WatcherEvent;
 
     #[test]
     fn a_stat_is_printed_as_zkcli_prints_it() {

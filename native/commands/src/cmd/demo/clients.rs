@@ -1,18 +1,16 @@
 //! The clients that people create in the lab. Each has a real session with the demo's servers.
 
+use super::error::ControlError;
 use crate::client::{self, Events, Handle, Incoming, Options};
 use crate::lab::collector::Collector;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use tokio::sync::mpsc;
-use zebu_core::client::{Answer, ClientEvent, ConnectString, HostPort, RequestError, command_line};
-use zebu_core::id::ServerId;
-use zebu_core::sim::CommandError;
-use zebu_core::sim::command::ClientId;
-use zebu_core::sim::view::{ClientView, TranscriptEntry};
-use zebu_core::stream::Item;
-use zebu_core::wire::client::Request;
+use zebu_client::client::{Answer, ClientEvent, ConnectString, HostPort, RequestError, command_line};
+use zebu_protocol::id::ServerId;
+use zebu_protocol::wire::client::Request;
 use zebu_server::support::task;
+use zebu_stream::{ClientId, ClientView, Item, TranscriptEntry};
 
 /// One client for each letter.
 const MAX_CLIENTS: u32 = 26;
@@ -44,25 +42,25 @@ impl Clients {
     ///
     /// # Errors
     /// The line is no request, or the client can't take it.
-    pub fn ask(&mut self, id: ClientId, line: String, via: Option<ServerId>) -> Result<(), CommandError> {
-        let request = command_line::parse(&line).map_err(CommandError::Line)?;
+    pub fn ask(&mut self, id: ClientId, line: String, via: Option<ServerId>) -> Result<(), ControlError> {
+        let request = command_line::parse(&line)?;
         if id.0 >= MAX_CLIENTS {
-            return Err(CommandError::TooMuch { most: MAX_CLIENTS });
+            return Err(ControlError::TooManyClients(MAX_CLIENTS));
         }
         let client = self
             .clients
             .entry(id)
             .or_insert_with(|| Some(Client::start(id, self.servers.clone(), self.collector.clone())));
-        let client = client.as_ref().filter(|client| !client.is_closed()).ok_or(CommandError::ClientEnded(id))?;
-        client.try_send((line, request, via)).map_err(|_| CommandError::TooMuch { most: LINES as u32 })
+        let client = client.as_ref().filter(|client| !client.is_closed()).ok_or(ControlError::ClientEnded(id))?;
+        client.try_send((line, request, via)).map_err(|_| ControlError::TooManyRequests(id))
     }
 
     /// Ends a client without closing its session.
     ///
     /// # Errors
     /// There is no such client.
-    pub fn kill(&mut self, id: ClientId) -> Result<(), CommandError> {
-        self.clients.get_mut(&id).map(|client| *client = None).ok_or(CommandError::NoSuchClient(id))
+    pub fn kill(&mut self, id: ClientId) -> Result<(), ControlError> {
+        self.clients.get_mut(&id).map(|client| *client = None).ok_or(ControlError::NoSuchClient(id))
     }
 }
 

@@ -2,29 +2,14 @@
 
 use super::children::Children;
 use super::clients::Clients;
+use super::error::ControlError;
 use super::plan::Plan;
 use crate::lab::collector::Collector;
+use crate::lab::command::Command;
 use std::collections::BTreeSet;
-use zebu_core::id::ServerId;
-use zebu_core::sim::CommandError;
-use zebu_core::sim::command::Command;
-use zebu_core::stream::Item;
+use zebu_protocol::id::ServerId;
 use zebu_server::platform::process::Signal;
-
-/// Why a command is refused.
-#[derive(Debug, thiserror::Error)]
-pub enum ControlError {
-    #[error(transparent)]
-    Command(#[from] CommandError),
-    #[error("can't control server {0}: it is down, or was started outside the demo")]
-    NoProcess(ServerId),
-    #[error("this action only works in a simulation")]
-    OnlySimulated,
-    #[error("the demo can't pause a server on Windows; cut its links instead, or pause it in a simulation")]
-    NoPause,
-    #[error("{0}")]
-    Start(String),
-}
+use zebu_stream::Item;
 
 /// What the lab has done to the demo.
 #[derive(Debug)]
@@ -54,7 +39,7 @@ impl Controls {
     ) -> Result<(), ControlError> {
         let find = |server: ServerId| {
             let found = plan.servers.iter().find(|planned| planned.server_id() == server);
-            found.ok_or(CommandError::NoSuchServer { server, servers: plan.servers.len() })
+            found.ok_or(ControlError::NoSuchServer { server, servers: plan.servers.len() })
         };
         let mut signal = |server, signal| {
             children.signal_one(find(server)?.id, signal).map_err(|error| match error.kind() {
@@ -73,7 +58,7 @@ impl Controls {
             Command::Restart { server } => {
                 let planned = find(*server)?;
                 if children.pid(planned.id).is_some() {
-                    return Err(CommandError::Running(*server).into());
+                    return Err(ControlError::Running(*server));
                 }
                 children.start(planned).map_err(ControlError::Start)?;
                 self.send_cuts(plan, children).await;
@@ -81,11 +66,11 @@ impl Controls {
             }
             Command::Ask { client, line, via } => {
                 via.map(find).transpose()?;
-                return Ok(self.clients.ask(*client, line.clone(), *via)?);
+                return self.clients.ask(*client, line.clone(), *via);
             }
-            Command::CloseSession { client } => return Ok(self.clients.ask(*client, "close".into(), None)?),
-            Command::KillClient { client } => return Ok(self.clients.kill(*client)?),
-            Command::Cut { from, to, .. } if from == to => return Err(CommandError::LinkToItself(*from).into()),
+            Command::CloseSession { client } => return self.clients.ask(*client, "close".into(), None),
+            Command::KillClient { client } => return self.clients.kill(*client),
+            Command::Cut { from, to, .. } if from == to => return Err(ControlError::LinkToItself(*from)),
             Command::Cut { from, to, both } => {
                 find(*from).and(find(*to))?;
                 self.cut.extend([(*from, *to)].into_iter().chain(both.then_some((*to, *from))));
@@ -101,7 +86,6 @@ impl Controls {
                 self.cut.extend(links.filter(|(from, to)| group(*from) != group(*to)));
             }
             Command::HealAll => self.cut.clear(),
-            _ => return Err(ControlError::OnlySimulated),
         }
         let links =
             Item::Links { cut: self.cut.iter().copied().collect(), command: serde_json::json!(command).to_string() };

@@ -3,6 +3,7 @@
 mod children;
 mod clients;
 mod controls;
+mod error;
 mod plan;
 mod watch;
 

@@ -9,8 +9,8 @@ use std::str::FromStr;
 use zebu_server::platform::file::free_space;
 use zebu_server::platform::socket::{allowed_ports, check_free};
 
-use zebu_core::client::HostPort;
-use zebu_core::id::ServerId;
+use zebu_client::client::HostPort;
+use zebu_protocol::id::ServerId;
 
 use crate::cmd::init::escape;
 

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
-use zebu_core::client::HostPort;
-use zebu_core::id::Epoch;
+use zebu_client::client::HostPort;
+use zebu_protocol::id::Epoch;
 
 use super::plan::Plan;
 use crate::client::server_status::{Role, ServerStatus};

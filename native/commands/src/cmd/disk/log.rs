@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use zebu_core::disk::txn_log::LogEnd;
-use zebu_core::id::Zxid;
+use zebu_protocol::disk::txn_log::LogEnd;
+use zebu_protocol::id::Zxid;
 use zebu_server::store::inspect::LogFacts;
 use zebu_server::support::files;
 

@@ -15,7 +15,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use zebu_core::id::Zxid;
+use zebu_protocol::id::Zxid;
 use zebu_server::support::files::FileError;
 use zebu_server::support::printable::printable_lines;
 

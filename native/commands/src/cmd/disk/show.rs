@@ -3,12 +3,12 @@
 use crate::cmd::cli::show::{acl_json, data_json};
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
-use zebu_core::client::access;
-use zebu_core::disk::body::StatPersisted;
-use zebu_core::disk::txn_log::{LogEnd, LogRecord};
-use zebu_core::id::Zxid;
-use zebu_core::wire::record::Acl;
-use zebu_core::wire::txn::{Txn, TxnBody};
+use zebu_client::client::access;
+use zebu_protocol::disk::body::StatPersisted;
+use zebu_protocol::disk::txn_log::{LogEnd, LogRecord};
+use zebu_protocol::id::Zxid;
+use zebu_protocol::wire::record::Acl;
+use zebu_protocol::wire::txn::{Txn, TxnBody};
 use zebu_server::support::printable::printable;
 
 /// The most bytes of a znode's data in a line of text. JSON has all of them.

@@ -5,7 +5,7 @@ use clap::Parser;
 use serde_json::Value;
 use std::fs;
 use std::path::{Path, PathBuf};
-use zebu_core::id::Zxid;
+use zebu_protocol::id::Zxid;
 
 #[derive(Parser)]
 enum Command {

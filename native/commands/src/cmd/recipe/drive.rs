@@ -4,9 +4,9 @@ use crate::client::{Events, Handle, Incoming, Options, start};
 use std::collections::VecDeque;
 use std::time::Duration;
 use tokio::time::sleep_until;
-use zebu_core::client::{Answer, ClientEvent, ClientState, Ending, RequestError};
-use zebu_core::recipe::{Event, Output, Recipe, RecipeCommand, Spec};
-use zebu_core::time::Instant;
+use zebu_client::client::{Answer, ClientEvent, ClientState, Ending, RequestError};
+use zebu_client::recipe::{Event, Output, Recipe, RecipeCommand, Spec};
+use zebu_protocol::time::Instant;
 use zebu_server::support::clock::Clock;
 use zebu_server::support::entropy;
 
@@ -158,8 +158,8 @@ mod tests {
     use crate::client::tests::{frame, listen, options};
     use bytes::{Bytes, BytesMut};
     use tokio::io::AsyncWriteExt as _;
-    use zebu_core::id::{SessionId, Zxid};
-    use zebu_core::wire::client::{
+    use zebu_protocol::id::{SessionId, Zxid};
+    use zebu_protocol::wire::client::{
         ConnectResponse, EventKind, RequestHeader, Response, WatcherEvent, event_frame, reply_frame,
     };
 

@@ -7,7 +7,7 @@ use crate::output::say_error;
 use jiff::Timestamp;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use zebu_core::id::{Epoch, Zxid};
+use zebu_protocol::id::{Epoch, Zxid};
 
 /// Arguments of `zebu replay`.
 #[derive(clap::Args, Debug)]

@@ -3,10 +3,10 @@
 use crate::output::say;
 use serde_json::json;
 use std::fmt::Debug;
-use zebu_core::effect::Effect;
-use zebu_core::id::{ServerId, Zxid};
-use zebu_core::time::Now;
-use zebu_core::tree::Tree;
+use zebu_protocol::effect::Effect;
+use zebu_protocol::id::{ServerId, Zxid};
+use zebu_protocol::time::Now;
+use zebu_protocol::tree::Tree;
 use zebu_server::recording::player::{Event, Report, State, time};
 use zebu_server::support::printable::printable;
 

@@ -10,10 +10,10 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
-use zebu_core::client::HostPort;
-use zebu_core::config::Ensemble;
-use zebu_core::id::ServerId;
+use zebu_client::client::HostPort;
 use zebu_live::health::Verdict;
+use zebu_protocol::config::Ensemble;
+use zebu_protocol::id::ServerId;
 use zebu_server::tls::ClientTls;
 
 /// The server to stop, as the user has named it.

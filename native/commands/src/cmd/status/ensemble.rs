@@ -3,7 +3,7 @@
 use crate::client::server_status::{Role, ServerStatus, StatusError};
 use serde_json::{Value, json};
 use std::fmt::Write as _;
-use zebu_core::client::HostPort;
+use zebu_client::client::HostPort;
 
 /// The servers in the order in which the user named them.
 #[derive(Clone, Debug, PartialEq)]
@@ -127,7 +127,7 @@ impl EnsembleStatus {
 mod tests {
     use super::*;
     use crate::client::server_status::Latency;
-    use zebu_core::id::Zxid;
+    use zebu_protocol::id::Zxid;
 
     fn server(role: Role, zxid: i64) -> Result<ServerStatus, StatusError> {
         let latency = Latency { min: 0, average: 0.4, max: 12 };

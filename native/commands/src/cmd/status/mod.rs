@@ -12,7 +12,7 @@ use std::io::{self, Write as _};
 use std::process::ExitCode;
 use std::time::Duration;
 use tokio::task::JoinHandle;
-use zebu_core::client::{ConnectString, HostPort};
+use zebu_client::client::{ConnectString, HostPort};
 use zebu_live::health::Answer;
 use zebu_server::platform::user;
 use zebu_server::support::task;

@@ -1,8 +1,8 @@
 //! Why data directories can't be the origin of a simulation.
 
 use std::path::PathBuf;
-use zebu_core::config::TextError;
-use zebu_core::id::ServerId;
+use zebu_protocol::config::TextError;
+use zebu_protocol::id::ServerId;
 use zebu_server::config_file::ConfigError;
 use zebu_server::store::inspect::NoData;
 use zebu_server::store::recovery::RecoveryError;

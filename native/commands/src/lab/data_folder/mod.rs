@@ -13,15 +13,15 @@ use settings::Settings;
 use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
 use tracing::debug;
-use zebu_core::config::{Ensemble, MemberKind};
-use zebu_core::id::ServerId;
-use zebu_core::sim::deployment::Timeouts;
-use zebu_core::sim::origin::{self, Origin, OriginServer};
-use zebu_core::tree::path;
+use zebu_protocol::config::{Ensemble, MemberKind};
+use zebu_protocol::id::ServerId;
+use zebu_protocol::tree::path;
 use zebu_server::store::epochs;
 use zebu_server::store::inspect::Folders;
 use zebu_server::store::recovery::{RecoveryError, Repair, open_newest};
 use zebu_server::support::files::{self, ReadAhead};
+use zebu_stream::Timeouts;
+use zebu_stream::origin::{Origin, OriginServer};
 
 /// A log doesn't say what is committed. This many transactions at its end are left to the simulated leader to decide.
 /// As many before them are kept for servers that lag behind.
@@ -40,7 +40,7 @@ const SMALLEST_ENSEMBLE: usize = 3;
 ///
 /// # Errors
 /// See [`DataFolderError`].
-pub fn ensemble(folders: &[PathBuf]) -> Result<(Origin, origin::Settings), DataFolderError> {
+pub fn ensemble(folders: &[PathBuf]) -> Result<(Origin, zebu_stream::Settings), DataFolderError> {
     let mut sources = Vec::new();
     for path in folders {
         let settings = Settings::find(path)?;
@@ -83,7 +83,7 @@ pub fn ensemble(folders: &[PathBuf]) -> Result<(Origin, origin::Settings), DataF
         }
     }
 
-    let mut known = origin::Settings::default();
+    let mut known = zebu_stream::Settings::default();
     known.members = ensemble.map(Ensemble::lines);
     known.timeouts = sources.iter().find_map(|(_, settings, _)| settings.timeouts);
     known.copied = members.keys().copied().filter(|id| !own.contains_key(id)).collect();

@@ -8,13 +8,12 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use zebu_config_file::keys::Keys;
 use zebu_config_file::timeouts;
-use zebu_core::config::Ensemble;
-use zebu_core::id::ServerId;
-use zebu_core::sim::deployment::Timeouts;
-use zebu_scenario_file::import::simulated_timeouts;
+use zebu_protocol::config::Ensemble;
+use zebu_protocol::id::ServerId;
 use zebu_server::config_file::properties::{self, Entry};
 use zebu_server::store::inspect::Folders;
 use zebu_server::support::files::{self, FileError};
+use zebu_stream::Timeouts;
 
 /// What is known about a server without reading its data.
 pub(super) struct Settings {
@@ -140,7 +139,7 @@ impl ConfigFile {
 
     /// Missing limits get defaults, as in a standalone server.
     fn timeouts(&self) -> Result<Timeouts, DataFolderError> {
-        Ok(simulated_timeouts(&timeouts::read(&mut Keys::new(&self.file, &self.entries), true)?))
+        Ok(timeouts::read(&mut Keys::new(&self.file, &self.entries), true)?.simulated())
     }
 
     fn members(&self) -> Result<Option<Ensemble>, DataFolderError> {

@@ -6,11 +6,11 @@ use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::time::Duration;
 use tokio::time::Instant;
-use zebu_core::id::{ServerId, SessionId};
 use zebu_live::applications::{Activity, Applications, Busy, Rate};
 use zebu_live::client::Client;
 use zebu_live::locks::{self, Contender, Locks};
 use zebu_live::unknown::{Gathered, Known, Unknown};
+use zebu_protocol::id::{ServerId, SessionId};
 
 /// The most clients or paths that are listed.
 const MAX_LISTED: usize = 10;
@@ -40,7 +40,8 @@ impl Questions {
         let rates = self.ask_all(|questions, remote| async move { questions.rates(&remote).await });
         let (locks, rates) = tokio::join!(self.locks(), rates);
 
-        let below = Some(self.servers.access.filter.path.clone()).filter(|path| path != zebu_core::tree::path::ROOT);
+        let below =
+            Some(self.servers.access.filter.path.clone()).filter(|path| path != zebu_protocol::tree::path::ROOT);
         let mut all =
             Applications { below, locks, is_counting: false, clients: Gathered::default(), paths: Gathered::default() };
         for (server, rates) in rates {

@@ -3,10 +3,10 @@
 use super::Questions;
 use crate::lab::servers::Remote;
 use std::collections::BTreeMap;
-use zebu_core::id::SessionId;
 use zebu_live::applications::Clients;
 use zebu_live::client::{Client, Connection};
 use zebu_live::unknown::Known;
+use zebu_protocol::id::SessionId;
 
 /// The connections that were found.
 #[derive(Default)]

@@ -2,10 +2,10 @@
 
 use super::Questions;
 use crate::lab::servers::Remote;
-use zebu_core::id::{ServerId, SessionId};
 use zebu_live::client::Client;
 use zebu_live::unknown::{Gathered, Known, Unknown};
 use zebu_live::znodes::{Details, History, WatchKind, Watcher, Watchers};
+use zebu_protocol::id::{ServerId, SessionId};
 
 /// The most watchers that are listed.
 const MAX_WATCHERS: usize = 50;

@@ -3,11 +3,11 @@
 use super::reader::Reader;
 use super::{Questions, together};
 use std::collections::{BTreeMap, BTreeSet};
-use zebu_core::id::{ServerId, SessionId};
-use zebu_core::tree::path;
 use zebu_live::locks;
 use zebu_live::unknown::{Known, Unknown};
 use zebu_live::znodes::{Data, Excerpt, Found, Listing, Znode, is_within};
+use zebu_protocol::id::{ServerId, SessionId};
+use zebu_protocol::tree::path;
 
 /// The children of the open znode that are read.
 const PAGE: usize = 24;

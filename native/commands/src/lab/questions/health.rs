@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
-use zebu_core::id::ServerId;
 use zebu_live::health::{Concern, Evidence, Health, WriteState};
+use zebu_protocol::id::ServerId;
 
 /// The default of `zebu status --timeout`.
 const LIMIT: Duration = Duration::from_secs(3);

@@ -14,12 +14,12 @@ use parking_lot::Mutex;
 use serde::Serialize;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
-use zebu_core::id::{ServerId, SessionId};
-use zebu_core::tree::path;
 use zebu_live::client::Client;
 use zebu_live::incidents::Chronicle;
 use zebu_live::unknown::{Known, Unknown};
 use zebu_live::znodes::is_within;
+use zebu_protocol::id::{ServerId, SessionId};
+use zebu_protocol::tree::path;
 
 /// The most expired sessions whose addresses are looked up.
 const MAX_EXPIRED: usize = 200;

@@ -7,13 +7,13 @@ use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use zebu_core::client::{Ending, RequestError};
-use zebu_core::error::ZkError;
-use zebu_core::id::{ServerId, Zxid};
-use zebu_core::wire::client::{Request, Response};
-use zebu_core::wire::record::Stat;
+use zebu_client::client::{Ending, RequestError};
 use zebu_live::unknown::{Known, Unknown};
 use zebu_live::znodes::{Data, Found, Listing, Znode, child, page};
+use zebu_protocol::error::ZkError;
+use zebu_protocol::id::{ServerId, Zxid};
+use zebu_protocol::wire::client::{Request, Response};
+use zebu_protocol::wire::record::Stat;
 use zebu_server::stream::Filter;
 
 /// A client can only read whole values. Longer ones are not read just for their start.

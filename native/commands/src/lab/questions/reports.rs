@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
-use zebu_core::id::{ServerId, SessionId};
 use zebu_live::client::{Client, Connection};
 use zebu_live::unknown::{Known, Unknown};
+use zebu_protocol::id::{ServerId, SessionId};
 
 /// A report is used again for this many times as long as it took. So a server spends little of its time on them.
 const REUSE: u32 = 20;

@@ -1,12 +1,12 @@
 //! Aligns the clocks of several recordings.
 
 use std::collections::{BTreeMap, HashMap};
-use zebu_core::id::ServerId;
-use zebu_core::stream::{Item, Step};
-use zebu_core::time::Instant;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::time::Instant;
+use zebu_stream::{Item, ServerStep};
 
 /// The microseconds to add to each server's clock, so that no message arrives before it was sent.
-pub(super) fn offsets(steps: impl Iterator<Item = Step>) -> BTreeMap<ServerId, i64> {
+pub(super) fn offsets(steps: impl Iterator<Item = ServerStep>) -> BTreeMap<ServerId, i64> {
     // If a message occurs several times, its last arrival is still after its first sending.
     let mut times = HashMap::<_, (Option<Instant>, Option<Instant>)>::new();
     for step in steps {
@@ -52,17 +52,17 @@ pub(super) fn offsets(steps: impl Iterator<Item = Step>) -> BTreeMap<ServerId, i
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::id::{Epoch, Zxid};
-    use zebu_core::stream::Message;
-    use zebu_core::wire::peer::PeerMsg;
+    use zebu_protocol::id::{Epoch, Zxid};
+    use zebu_protocol::wire::peer::PeerMsg;
+    use zebu_stream::ServerMessage;
 
     #[test]
     fn clocks_that_are_minutes_apart_are_aligned_by_their_messages() {
         let clock = |server: i64| [900_000_000, 600_000_000, 1_020_000_000][server as usize - 1];
-        let message = |peer| Message::of_packet(ServerId(peer), &PeerMsg::Ack { zxid: Zxid::new(Epoch(1), 1) });
+        let message = |peer| ServerMessage::of_packet(ServerId(peer), &PeerMsg::Ack { zxid: Zxid::new(Epoch(1), 1) });
         let steps = [(3, 1), (1, 3), (3, 2), (2, 3)].into_iter().flat_map(|(from, to)| {
             [(from, 0, Item::Sent(message(to))), (to, 150, Item::Received(message(from)))].map(
-                |(server, delay, item)| Step {
+                |(server, delay, item)| ServerStep {
                     at: Instant(clock(server) + delay),
                     server: ServerId(server),
                     items: vec![item],

@@ -2,11 +2,11 @@
 
 use super::lane::Lane;
 use std::time::Duration;
-use zebu_core::effect::Effect;
-use zebu_core::id::Lsn;
-use zebu_core::input::Input;
-use zebu_core::server::{Server, Unshared};
-use zebu_core::time::{Instant, Now};
+use zebu_protocol::effect::Effect;
+use zebu_protocol::id::Lsn;
+use zebu_protocol::input::Input;
+use zebu_protocol::server::{Server, Unshared};
+use zebu_protocol::time::{Instant, Now};
 use zebu_server::recording::replay::Watcher;
 use zebu_server::stream::IncidentLog;
 

@@ -2,15 +2,15 @@
 
 use crate::lab::capture::steps_in;
 use std::time::Duration;
-use zebu_core::effect::Effect;
-use zebu_core::id::ServerId;
-use zebu_core::input::Input;
-use zebu_core::server::{Server, Unshared};
-use zebu_core::stream::{Annex, ExtendedStep, Item, Observation, Step, Unread};
-use zebu_core::time::{Instant, Now};
+use zebu_protocol::effect::Effect;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::input::Input;
+use zebu_protocol::server::{Server, Unshared};
+use zebu_protocol::time::{Instant, Now};
 use zebu_server::recording::player;
 use zebu_server::recording::replay::Watcher;
 use zebu_server::stream::{Filter, Observer};
+use zebu_stream::{Annex, ExtendedStep, Item, Observation, ServerStep, Unread};
 
 /// For this time before and after the wanted moment, single writes are shown at any load.
 const IN_DETAIL: Duration = Duration::from_millis(250);
@@ -67,7 +67,7 @@ impl Lane {
 
     fn end_with(&mut self, item: Item, annex: Option<Annex>) {
         if self.observer.take().is_some() {
-            let step = Step { at: self.last, server: self.server, items: vec![item] };
+            let step = ServerStep { at: self.last, server: self.server, items: vec![item] };
             step.with(None).annexed(annex).encode(&mut self.current.steps);
         }
     }
@@ -153,9 +153,9 @@ pub(super) fn outside(lanes: &[Lane], at: Instant) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::effect::Effects;
-    use zebu_core::server::Recovered;
     use zebu_core::sim::WorldSpec;
+    use zebu_protocol::effect::Effects;
+    use zebu_protocol::server::Recovered;
 
     const SEGMENT: usize = 8000;
 

@@ -14,12 +14,12 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use tokio::sync::Mutex;
-use zebu_core::id::ServerId;
-use zebu_core::stream::{Annex, Source};
-use zebu_core::time::Instant;
 use zebu_live::incidents::Chronicle;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::time::Instant;
 use zebu_server::recording::replay::{self, ReplayError};
 use zebu_server::stream::Filter;
+use zebu_stream::{Annex, Source};
 
 /// The share of a capture that may follow the wanted moment.
 const SHARE_AFTER: f64 = 0.2;

@@ -4,8 +4,8 @@ use crate::client::Options;
 use crate::client::admin::Admin;
 use axum::http::HeaderValue;
 use std::time::Duration;
-use zebu_core::client::{Credential, HostPort, SaslUser};
-use zebu_core::config::Secret;
+use zebu_client::client::{Credential, HostPort, SaslUser};
+use zebu_protocol::config::Secret;
 use zebu_server::stream::Filter;
 use zebu_server::tls::ClientTls;
 

@@ -13,8 +13,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
-use zebu_core::client::HostPort;
-use zebu_core::config::Member;
+use zebu_client::client::HostPort;
+use zebu_protocol::config::Member;
 use zebu_server::support::task;
 
 /// The given addresses have this much time to answer, and to tell the usual ports.

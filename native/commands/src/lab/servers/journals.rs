@@ -62,8 +62,8 @@ impl Journals {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::id::ServerId;
     use zebu_live::incidents::Event;
+    use zebu_protocol::id::ServerId;
 
     fn process(started_ms: i64, now_ms: i64) -> Journal {
         let mut journal = Journal::new(ServerId(1), started_ms, false);

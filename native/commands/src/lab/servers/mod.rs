@@ -27,12 +27,12 @@ use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio::time::Instant;
-use zebu_core::client::HostPort;
-use zebu_core::config::Ensemble;
-use zebu_core::id::{ServerId, SessionId, Zxid};
-use zebu_core::sim::deployment::Timeouts;
+use zebu_client::client::HostPort;
 use zebu_live::incidents::Chronicle;
+use zebu_protocol::config::Ensemble;
+use zebu_protocol::id::{ServerId, SessionId, Zxid};
 use zebu_server::support::task;
+use zebu_stream::Timeouts;
 
 /// The most servers that are watched. A configuration could name any number.
 const MAX_SERVERS: usize = 32;

@@ -13,10 +13,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, timeout};
-use zebu_core::client::{ClientState, HostPort};
-use zebu_core::id::{ServerId, SessionId};
+use zebu_client::client::{ClientState, HostPort};
 use zebu_live::incidents::Journal;
 use zebu_live::unknown::{Known, Unknown};
+use zebu_protocol::id::{ServerId, SessionId};
 use zebu_server::support::clock::wall_millis;
 use zebu_server::support::task;
 

@@ -1,8 +1,8 @@
 //! The incidents of a server as the lab sees them from outside. It claims only what lies between two samples.
 
 use super::seen::{Asked, Seen, seen};
-use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_live::incidents::{Event, Journal, Stall};
+use zebu_protocol::id::{Epoch, ServerId, Zxid};
 
 /// After so many samples in a row with new commits, writes flow.
 const FLOWING: u32 = 3;

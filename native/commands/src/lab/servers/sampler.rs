@@ -8,11 +8,11 @@ use crate::client::server_status::{Role, ServerStatus};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{sleep, sleep_until};
-use zebu_core::config::Ensemble;
-use zebu_core::sim::origin::Settings;
-use zebu_core::stream::{Annex, Observation, Sample, Step, Unread};
-use zebu_core::wire::notification::ServerState;
+use zebu_protocol::config::Ensemble;
+use zebu_protocol::wire::notification::ServerState;
 use zebu_server::support::clock::wall_millis;
+use zebu_stream::Settings;
+use zebu_stream::{Annex, Observation, Sample, ServerStep, Unread};
 
 /// How long a server may take to answer.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -67,7 +67,7 @@ fn report(servers: &Servers, remote: &Remote, observation: Observation, members:
     let mut settings = Settings::default();
     (settings.members, settings.timeouts) = (members, servers.state.lock().timeouts);
 
-    let step = Step { at: servers.collector.now(), server: remote.id, items: Vec::new() };
+    let step = ServerStep { at: servers.collector.now(), server: remote.id, items: Vec::new() };
     servers.collector.add(step.with(Some(settings)).annexed(Some(Annex::Observation(observation))));
 }
 

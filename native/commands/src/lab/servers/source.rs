@@ -14,11 +14,11 @@ use axum::http::{Request, StatusCode, Version, header};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
-use zebu_core::client::{ConnectError, HostPort};
-use zebu_core::config::Ensemble;
-use zebu_core::id::ServerId;
-use zebu_core::stream::{Annex, Decoder, ExtendedStep, FormatError, Item, Observation, Record, Step, Unread, VERSION};
-use zebu_core::time::Instant;
+use zebu_client::client::{ConnectError, HostPort};
+use zebu_protocol::config::Ensemble;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::time::Instant;
+use zebu_stream::{Annex, Decoder, ExtendedStep, FormatError, Item, Observation, Record, ServerStep, Unread, VERSION};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -167,7 +167,7 @@ impl Source {
         remote.set_streaming(false);
 
         // The other servers may have noticed it a little earlier. Whether it is down, the next sample will tell.
-        let step = Step { at: self.collector().now() - DELAY / 2, server: remote.id, items: vec![Item::Stopped] };
+        let step = ServerStep { at: self.collector().now() - DELAY / 2, server: remote.id, items: vec![Item::Stopped] };
         let unknown =
             (!self.servers.access.is_in_demo).then_some(Annex::Observation(Observation::Unread(Unread::NoAnswer)));
         self.collector().add(step.with(None).annexed(unknown));
