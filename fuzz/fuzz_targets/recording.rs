@@ -6,7 +6,7 @@ use libfuzzer_sys::fuzz_target;
 use snap::write::FrameEncoder;
 use std::error::Error;
 use std::io::Write as _;
-use zebu_server::recording::reader::Reader;
+use zebu_recording::Reader;
 
 fuzz_target!(|bytes: &[u8]| {
     let mut frames = FrameEncoder::new(b"zebu-recording 1 fuzz\n".to_vec());
@@ -20,7 +20,7 @@ fuzz_target!(|bytes: &[u8]| {
 });
 
 fn entries(file: &[u8], decodes_checkpoint: bool) -> Result<usize, Box<dyn Error>> {
-    let mut reader = Reader::new(file)?;
+    let mut reader = Reader::new(Box::new(file))?;
     reader.head()?;
     if decodes_checkpoint {
         reader.checkpoint()?;

@@ -1,9 +1,9 @@
 //! The errors of recording and replaying.
 
-use super::format::VERSION;
 use crate::support::files::FileError;
 use std::io;
 use std::path::PathBuf;
+use zebu_recording::ReadError;
 
 /// Why a recording is interrupted. The server continues.
 #[derive(Debug, thiserror::Error)]
@@ -39,48 +39,6 @@ impl From<rmp_serde::encode::Error> for RecordError {
             // The library's own message hides the cause.
             rmp_serde::encode::Error::InvalidValueWrite(error) => RecordError::Io(error.into()),
             other => RecordError::Encode(other),
-        }
-    }
-}
-
-/// Why a file can't be read any further.
-#[derive(Debug, thiserror::Error)]
-pub enum ReadError {
-    #[error("the file can't be read: {0}")]
-    Io(io::Error),
-    #[error("the file is not a recording; use a file from a server's recording.dir")]
-    NotARecording,
-    #[error(
-        "the file has format version {version}, but this program reads version {VERSION}; replay it with the build \
-         that recorded it ({build})"
-    )]
-    Version { version: u32, build: String },
-    #[error("the file is truncated")]
-    Truncated,
-    #[error("the file is damaged ({0})")]
-    Damaged(io::Error),
-    #[error("the file has content that this build can't decode ({0})")]
-    Undecodable(rmp_serde::decode::Error),
-}
-
-impl From<io::Error> for ReadError {
-    fn from(error: io::Error) -> ReadError {
-        if error.kind() == io::ErrorKind::UnexpectedEof {
-            ReadError::Truncated
-        } else if error.get_ref().is_some_and(|cause| cause.is::<snap::Error>()) {
-            ReadError::Damaged(error)
-        } else {
-            ReadError::Io(error)
-        }
-    }
-}
-
-impl From<rmp_serde::decode::Error> for ReadError {
-    fn from(error: rmp_serde::decode::Error) -> ReadError {
-        use rmp_serde::decode::Error::{InvalidDataRead, InvalidMarkerRead};
-        match error {
-            InvalidMarkerRead(error) | InvalidDataRead(error) => error.into(),
-            other => ReadError::Undecodable(other),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::error::RecordError;
 use super::folder::{Folder, unfinished};
-use super::format::{Head, MAGIC, VERSION, this_build};
+use super::this_build;
 use crate::platform::file::{rename, with_mode};
 use crate::support::files::{self, FileError};
 use parking_lot::Mutex;
@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use tracing::warn;
 use zebu_protocol::server::{Server, Unshared};
+use zebu_recording::format::{self, Head, MAGIC, VERSION};
 
 /// A file that is being written.
 pub struct RecordingFile(FrameEncoder<Bounded>);
@@ -53,9 +54,7 @@ impl RecordingFile {
 
     /// Writes the head and the checkpoint.
     pub fn write_checkpoint(&mut self, head: &Head, server: &Server<Unshared>) -> Result<(), RecordError> {
-        // With the names of fields, because some are optional, and so that more builds can read them.
-        rmp_serde::encode::write_named(&mut self.0, head)?;
-        rmp_serde::encode::write_named(&mut self.0, server)?;
+        format::write_checkpoint(&mut self.0, head, server)?;
         self.0.flush()?;
         self.0.get_mut().checkpoint_end = Some(self.size());
         Ok(())

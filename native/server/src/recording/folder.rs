@@ -1,13 +1,13 @@
 //! The directory of a recording. Keeps its size within the limit by deleting the oldest files.
 
 use super::error::RecordError;
-use super::format;
 use crate::config_file::RecordingCfg;
 use crate::platform::file;
 use crate::support::files::{self, FileError};
 use std::collections::VecDeque;
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
+use zebu_recording::format;
 
 /// The most files. Each start of a server adds one, however small.
 const MAX_FILES: usize = 500;

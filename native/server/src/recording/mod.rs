@@ -1,11 +1,9 @@
-//! Records the inputs of a server's core, and replays them. See `docs/replay.md`.
+//! Records the inputs of a server's core, and replays them. See `docs/replay.md`. The crate `zebu-recording` has the format.
 //!
 //! The owner thread (`recorder`) puts encoded inputs into a bounded `queue`. Another thread (`writer`) appends them to
 //! a `file`. Each file starts with a checkpoint. A third thread (`rotation`) computes the next checkpoint by replaying
 //! the current file, so the owner thread only copies its state at the start and after a gap.
 
-#[cfg(feature = "recording")]
-pub mod digest;
 #[cfg(not(feature = "recording"))]
 mod disabled;
 #[cfg(feature = "recording")]
@@ -15,13 +13,9 @@ mod file;
 #[cfg(feature = "recording")]
 mod folder;
 #[cfg(feature = "recording")]
-mod format;
-#[cfg(feature = "recording")]
 pub mod player;
 #[cfg(feature = "recording")]
 mod queue;
-#[cfg(feature = "recording")]
-pub mod reader;
 #[cfg(feature = "recording")]
 mod recorder;
 #[cfg(feature = "recording")]
@@ -35,3 +29,10 @@ mod writer;
 pub use disabled::Recorder;
 #[cfg(feature = "recording")]
 pub use recorder::Recorder;
+
+/// The name of this build. Another build may react differently to the same inputs.
+#[cfg(feature = "recording")]
+fn this_build() -> String {
+    let built = env!("ZEBU_BUILT").parse().ok().and_then(|seconds| jiff::Timestamp::from_second(seconds).ok());
+    format!("zebu {} built {}", crate::support::version::with_commit(), built.unwrap_or_default())
+}

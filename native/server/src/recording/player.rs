@@ -1,9 +1,7 @@
 //! Runs the core over the files of a recording, and compares its digests with those of the real server.
 
-use super::digest::Digest;
-use super::error::{ReadError, ReplayError};
-use super::format::{self, Entry, Head, Origin, Position, this_build};
-use super::reader::Reader;
+use super::error::ReplayError;
+use super::this_build;
 use crate::support::files::FileError;
 use jiff::Timestamp;
 use std::cell::Cell;
@@ -18,6 +16,9 @@ use zebu_protocol::id::Zxid;
 use zebu_protocol::input::Input;
 use zebu_protocol::server::{Server, Unshared};
 use zebu_protocol::time::Now;
+use zebu_recording::digest::Digest;
+use zebu_recording::format::{self, Entry, Head, Origin, Position};
+use zebu_recording::{ReadError, Reader};
 
 /// Where a replay stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -114,7 +115,8 @@ pub(super) fn play_until_done(
         return Err(ReplayError::Empty(path.into()));
     }
     // The replay reports a file that can't be read.
-    let begins_ms = |path: &PathBuf| Some(Reader::new(File::open(path).ok()?).ok()?.head().ok()?.position.now.wall_ms);
+    let begins_ms =
+        |path: &PathBuf| Some(Reader::new(Box::new(File::open(path).ok()?)).ok()?.head().ok()?.position.now.wall_ms);
     let first =
         from_ms.and_then(|from_ms| paths.iter().rposition(|path| begins_ms(path).is_some_and(|ms| ms <= from_ms)));
 
@@ -166,7 +168,7 @@ struct Player<'a> {
 
 impl Player<'_> {
     fn play_file(&mut self, file: &File) -> Result<(), ReadError> {
-        let mut reader = Reader::new(file)?;
+        let mut reader = Reader::new(Box::new(file))?;
         if self.report.builds.insert(reader.build.clone()) && reader.build != this_build() {
             let (other, own) = (&reader.build, this_build());
             self.warn(format_args!(
@@ -255,7 +257,7 @@ impl Player<'_> {
         self.has_arrived = is_past || self.is_reached();
     }
 
-    fn play_entries(&mut self, reader: &mut Reader<&File>, start: Position) -> Result<(), ReadError> {
+    fn play_entries(&mut self, reader: &mut Reader<'_>, start: Position) -> Result<(), ReadError> {
         let mut now = start.now;
         // After a kill during a rotation, the previous file also has the first inputs of this one.
         let mut repeated = self.state.as_ref().map_or(0, |state| state.position.inputs - start.inputs);
@@ -320,7 +322,7 @@ impl Player<'_> {
 
     fn list_inputs(&mut self, mut file: &File) -> Result<(), ReadError> {
         file.rewind()?;
-        let mut reader = Reader::new(file)?;
+        let mut reader = Reader::new(Box::new(file))?;
         let mut now = reader.head()?.position.now;
         reader.skip_checkpoint()?;
         while let Some(entry) = reader.entry()? {

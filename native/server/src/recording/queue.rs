@@ -1,10 +1,10 @@
 //! The bounded queue from the owner thread to the thread that writes the recording. Its lock is never held during I/O.
 
-use super::format::Position;
 use parking_lot::{Condvar, Mutex};
 use std::mem;
 use std::time::Duration;
 use zebu_protocol::server::{Server, Unshared};
+use zebu_recording::format::Position;
 
 /// The most bytes that wait to be written.
 pub const CAPACITY: usize = 32 << 20;

@@ -1,7 +1,5 @@
 //! The owner thread's part of a recording: encodes inputs and computes digests. It does no I/O.
 
-use super::digest::Digest;
-use super::format::{Entry, Position, Process};
 use super::queue::{CAPACITY, Mode, Queue};
 use super::writer::Writer;
 use crate::config_file::ZooCfg;
@@ -15,6 +13,8 @@ use zebu_protocol::effect::Effect;
 use zebu_protocol::input::Input;
 use zebu_protocol::server::{ReadStore, Server};
 use zebu_protocol::time::Now;
+use zebu_recording::digest::Digest;
+use zebu_recording::format::{Entry, Position, Process};
 
 /// How long a server that has stopped waits for the end of its recording.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);

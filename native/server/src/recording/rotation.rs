@@ -6,8 +6,6 @@
 use super::error::RecordError;
 use super::file::RecordingFile;
 use super::folder::Folder;
-use super::format::{Entry, Head, Origin};
-use super::reader::Reader;
 use crate::support::files::FileError;
 use parking_lot::Mutex;
 use std::fs::File;
@@ -16,6 +14,8 @@ use std::sync::Arc;
 use std::thread::{Builder, Scope, ScopedJoinHandle};
 use zebu_protocol::effect::Effects;
 use zebu_protocol::server::{Server, Unshared};
+use zebu_recording::Reader;
+use zebu_recording::format::{Entry, Head, Origin};
 
 /// A rotation in progress.
 pub struct Rotation<'scope> {
@@ -62,7 +62,7 @@ impl<'scope> Rotation<'scope> {
 }
 
 fn final_state(file: impl Read) -> Result<(Head, Server<Unshared>), RecordError> {
-    let mut reader = Reader::new(file)?;
+    let mut reader = Reader::new(Box::new(file))?;
     let mut position = reader.head()?.position;
     let mut server = reader.checkpoint()?;
     let mut fx = Effects::new();

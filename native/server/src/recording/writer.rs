@@ -3,7 +3,6 @@
 use super::error::RecordError;
 use super::file::RecordingFile;
 use super::folder::Folder;
-use super::format::{Entry, Head, Origin};
 use super::queue::{Checkpoint, Queue, Work};
 use super::rotation::Rotation;
 use crate::config_file::RecordingCfg;
@@ -14,6 +13,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 use tracing::{info, warn};
 use zebu_protocol::effect::Effect;
+use zebu_recording::format::{Entry, Head, Origin};
 
 /// The time between two writes. Meanwhile the owner thread has nobody to wake up, and larger pieces compress better.
 const WRITE_INTERVAL: Duration = Duration::from_millis(2);

@@ -12,6 +12,8 @@ pub struct Digest(u64);
 
 impl Digest {
     /// Adds effects. It makes no difference whether they are added together or one by one.
+    // The owner thread calls this, so it is compiled with the server's optimisation.
+    #[inline]
     pub fn add_effects(&mut self, effects: &[Effect]) {
         effects.iter().for_each(|effect| self.add(effect));
     }

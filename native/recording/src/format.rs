@@ -4,8 +4,7 @@
 //! The rest is in Snappy's framing format, which has checksums. It contains MessagePack values: a [`Head`], the
 //! checkpoint (a `Server<Unshared>`), and any number of [`Entry`].
 
-use super::digest::Digest;
-use jiff::Timestamp;
+use crate::digest::Digest;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
@@ -13,6 +12,7 @@ use std::{fs, io};
 use zebu_protocol::effect::Effect;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::input::Input;
+use zebu_protocol::server::{Server, Unshared};
 use zebu_protocol::time::{Instant, Now};
 
 /// The start of every file.
@@ -20,12 +20,6 @@ pub const MAGIC: &str = "zebu-recording ";
 
 /// The version of the format.
 pub const VERSION: u32 = 1;
-
-/// The name of this build. Another build may react differently to the same inputs.
-pub fn this_build() -> String {
-    let built = env!("ZEBU_BUILT").parse().ok().and_then(|seconds| Timestamp::from_second(seconds).ok());
-    format!("zebu {} built {}", crate::support::version::with_commit(), built.unwrap_or_default())
-}
 
 /// One run of `zebu serve`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,6 +74,20 @@ pub enum Entry<'a> {
     Digest(Digest),
     /// The server continued, but the recording could not keep up.
     Overflow,
+}
+
+/// Writes the head and the checkpoint.
+///
+/// # Errors
+/// `out` fails.
+pub fn write_checkpoint(
+    out: &mut dyn io::Write,
+    head: &Head,
+    server: &Server<Unshared>,
+) -> Result<(), rmp_serde::encode::Error> {
+    // With the names of fields, because some are optional, and so that more builds can read them.
+    rmp_serde::encode::write_named(out, head)?;
+    rmp_serde::encode::write_named(out, server)
 }
 
 /// The path of the file with this number.

@@ -1,7 +1,7 @@
 //! Reads one file of a recording, from its start to its end.
 
-use super::error::ReadError;
-use super::format::{Entry, Head, MAGIC, VERSION};
+use crate::error::ReadError;
+use crate::format::{Entry, Head, MAGIC, VERSION};
 use serde::de::IgnoredAny;
 use snap::read::FrameDecoder;
 use std::io::{BufRead as _, BufReader, Read};
@@ -14,15 +14,15 @@ const MAX_LINE: u64 = 200;
 const MAX_DEPTH: usize = 64;
 
 /// An open file. Its parts must be read in order: head, checkpoint, entries.
-pub struct Reader<R: Read> {
+pub struct Reader<'a> {
     /// The build that wrote the file.
     pub build: String,
-    values: BufReader<FrameDecoder<BufReader<R>>>,
+    values: BufReader<FrameDecoder<BufReader<Box<dyn Read + 'a>>>>,
 }
 
-impl<R: Read> Reader<R> {
+impl<'a> Reader<'a> {
     /// Reads and checks the first line.
-    pub fn new(file: R) -> Result<Reader<R>, ReadError> {
+    pub fn new(file: Box<dyn Read + 'a>) -> Result<Reader<'a>, ReadError> {
         let mut file = BufReader::new(file);
         let mut line = Vec::new();
         file.by_ref().take(MAX_LINE).read_until(b'\n', &mut line)?;
@@ -61,8 +61,7 @@ impl<R: Read> Reader<R> {
     }
 
     fn value<T: serde::de::DeserializeOwned>(&mut self) -> Result<T, ReadError> {
-        // Without `dyn`, the decoder of the whole state would be compiled for each `R`.
-        let mut decoder = rmp_serde::Deserializer::new(&mut self.values as &mut dyn Read);
+        let mut decoder = rmp_serde::Deserializer::new(&mut self.values);
         decoder.set_max_depth(MAX_DEPTH);
         Ok(T::deserialize(&mut decoder)?)
     }
