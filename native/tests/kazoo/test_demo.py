@@ -138,6 +138,20 @@ class DemoTest(unittest.TestCase):
         again.says("leads")
         self.assertEqual(self.client(again).get("/kept")[0], b"here")
 
+    def test_each_printed_command_works_also_with_old_data(self):
+        for _ in range(2):
+            demo = self.start()
+            demo.says("kills the leader")
+            commands = [line for line in list(demo.lines) if line.startswith("  ")]
+            self.assertEqual(len(commands), 3, commands)
+            status = commands[0]
+            wait_for("all servers serve", lambda: subprocess.run(status, shell=True, capture_output=True).returncode == 0)
+            for command in commands[1:]:
+                done = subprocess.run(command, shell=True, capture_output=True, text=True, timeout=PATIENCE)
+                self.assertEqual(done.returncode, 0, command + done.stdout + done.stderr)
+            wait_for("a new leader", lambda: sum(" leads, epoch" in line for line in list(demo.lines)) > 1)
+            demo.end()
+
     def test_a_closed_terminal_ends_everything_too(self):
         demo = self.start()
         demo.says("leads")

@@ -146,12 +146,12 @@ fn watch_servers(plan: &Plan, collector: Collector) -> Servers {
     Servers::watch(addresses, Access::of_demo(), collector)
 }
 
-/// What to try while the demo runs.
+/// What to try while the demo runs. The znode is sequential, because the data of an earlier start may have one already.
 fn next_steps(program: &str, servers: &str, leader: u32) -> String {
     format!(
         "\nTry this in another terminal:\n  \
          {program} status {servers}\n  \
-         {program} cli -s {servers} create /hello world\n  \
+         {program} cli -s {servers} create -s /hello- world\n  \
          {KILL_COMMAND} {leader}    # kills the leader; the other servers elect a new one\n"
     )
 }
