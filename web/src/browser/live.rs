@@ -6,12 +6,32 @@ use wasm_bindgen_futures::{JsFuture, spawn_local};
 use web_sys::{RequestInit, Response};
 use yew::Callback;
 
-/// Sends a request; with a body, it is a POST. The error is the server's reason, or empty if no `zebu` has answered.
-pub fn request(path: &str, body: Option<&str>, done: Callback<Result<Vec<u8>, String>>) {
+/// Why a request has no answer.
+pub enum Failure {
+    /// No `zebu` has answered.
+    Unreachable,
+    /// `cargo xtask demo` is still building the servers.
+    Coming,
+    /// The server has refused it for this reason.
+    Refused(String),
+}
+
+impl Failure {
+    /// The server's reason, or an empty text.
+    pub fn reason(self) -> String {
+        match self {
+            Failure::Refused(reason) => reason,
+            Failure::Unreachable | Failure::Coming => String::new(),
+        }
+    }
+}
+
+/// Sends a request; with a body, it is a POST.
+pub fn request(path: &str, body: Option<&str>, done: Callback<Result<Vec<u8>, Failure>>) {
     // A page that embeds the lab could trick people into clicking on a real server.
     let window = web_sys::window().filter(|window| window.top().is_ok_and(|top| top.as_ref() == Some(window)));
     let Some(window) = window.filter(|window| window.origin().starts_with("http")) else {
-        return done.emit(Err(String::new()));
+        return done.emit(Err(Failure::Unreachable));
     };
 
     // `zebu lab` puts a key into the address if it reads with credentials.
@@ -28,8 +48,11 @@ pub fn request(path: &str, body: Option<&str>, done: Callback<Result<Vec<u8>, St
     spawn_local(async move {
         done.emit(match response(request).await {
             Ok((200, body)) => Ok(body),
-            Ok((400 | 403 | 409, body)) if !body.starts_with(b"<") => Err(String::from_utf8_lossy(&body).into()),
-            Ok(_) | Err(_) => Err(String::new()),
+            Ok((202, _)) => Err(Failure::Coming),
+            Ok((400 | 403 | 409, body)) if !body.starts_with(b"<") => {
+                Err(Failure::Refused(String::from_utf8_lossy(&body).into()))
+            }
+            Ok(_) | Err(_) => Err(Failure::Unreachable),
         });
     });
 }

@@ -228,6 +228,8 @@ pub enum LiveAction {
     Open,
     /// Steps have arrived.
     Received(Vec<u8>),
+    /// The servers are still being built.
+    Coming,
     /// No steps have arrived, with the server's reason if there is one.
     Failed(String),
     /// A command was refused for this reason.

@@ -38,6 +38,8 @@ pub enum Connection {
     /// There is no response yet.
     #[default]
     Opening,
+    /// `cargo xtask demo` is still building the servers. The request is repeated.
+    Coming,
     /// Steps arrive.
     Open,
     /// The last request failed, with the reason if the server gave one. It is repeated.
@@ -132,7 +134,9 @@ impl Live {
             Connection::Unavailable | Connection::Complete => None,
             // The answer then has only the latest steps. Somebody who looks at the past keeps it.
             _ if capture.is_full() || self.is_outdated => self.follows.then_some(0),
-            Connection::Opening | Connection::Open | Connection::Lost(_) => Some(capture.header.next),
+            Connection::Opening | Connection::Coming | Connection::Open | Connection::Lost(_) => {
+                Some(capture.header.next)
+            }
         }
     }
 }
@@ -175,6 +179,10 @@ impl State {
                 }
             }
             LiveAction::Received(bytes) => return self.receive(&bytes.into()),
+            LiveAction::Coming => {
+                let Some(live) = self.mode.live_mut().filter(|live| live.wanted().is_some()) else { return false };
+                live.connection = Connection::Coming;
+            }
             LiveAction::Failed(why) => {
                 let Some(live) = self.mode.live_mut().filter(|live| live.wanted().is_some()) else { return false };
                 let has_none = why.is_empty() && live.connection == Connection::Opening;
@@ -247,6 +255,12 @@ impl State {
         if live.is_outdated {
             return false;
         }
+        let is_first = match live.connection {
+            Connection::Opening => true,
+            // While the demo takes over from its build, a request may fail.
+            Connection::Coming | Connection::Lost(_) => live.capture.borrow().header.next == 0,
+            Connection::Open | Connection::Unavailable | Connection::Complete => false,
+        };
         let result = live.capture.borrow_mut().read(bytes);
         let Ok(is_replaced) = result else {
             live.connection = Connection::Unavailable;
@@ -259,7 +273,7 @@ impl State {
         live.take_incidents_of_file();
         let is_complete = live.capture.borrow().header.source == Source::Files;
         let connection = if is_complete { Connection::Complete } else { Connection::Open };
-        if live.connection == Connection::Opening && !is_complete {
+        if is_first && !is_complete {
             self.view_options.view = View::Health;
         }
         let has_changed = std::mem::replace(&mut live.connection, connection) != live.connection;

@@ -105,7 +105,14 @@ impl Bar<'_> {
             None if live.connection == Connection::Complete => {
                 parts.extend([line("live-state", t.t(Key::LiveEmpty)), self.open_button()])
             }
+            None if live.connection == Connection::Coming => {
+                parts.extend([line("live-state", t.t(Key::LiveComing)), line("quiet", t.t(Key::LiveComingHelp))]);
+            }
             None => parts.push(line("live-state", t.t(Key::LiveWaiting))),
+        }
+        // The page is still open from an earlier demo.
+        if live.connection == Connection::Coming && !capture.steps.is_empty() {
+            parts.push(line("live-warning", t.t(Key::LiveComing)));
         }
         // The stage, which has the notices, is hidden.
         if let Some(notice) = self.state.notice.as_ref().filter(|_| capture.steps.is_empty()) {

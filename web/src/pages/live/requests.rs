@@ -1,6 +1,7 @@
 //! What the page sends to `zebu lab`: commands, questions, and requests for more steps.
 
 use crate::browser;
+use crate::browser::live::Failure;
 use crate::widgets::Dispatch;
 use gloo_timers::callback::Timeout;
 use yew::Callback;
@@ -17,7 +18,7 @@ const RETRY_MS: u32 = 1000;
 /// The response to a request for the steps from a position.
 pub struct Polled {
     from: u64,
-    result: Result<Vec<u8>, String>,
+    result: Result<Vec<u8>, Failure>,
 }
 
 /// At most one request for steps is under way.
@@ -38,7 +39,9 @@ impl Requests {
             return;
         }
         for (topic, address) in state.due_questions(browser::clock()) {
-            let answered = self.send.reform(move |response| Action::Live(LiveAction::Answered(topic, response)));
+            let answered = self.send.reform(move |response: Result<_, Failure>| {
+                Action::Live(LiveAction::Answered(topic, response.map_err(Failure::reason)))
+            });
             browser::live::request(&address, (address == PROBE).then_some(""), answered);
         }
 
@@ -54,14 +57,24 @@ impl Requests {
     pub fn receive(&mut self, Polled { from, result }: Polled, state: &State) -> Option<Action> {
         self.is_polling = false;
         let is_wanted = state.live().and_then(Live::wanted) == Some(from);
-        is_wanted.then(|| Action::Live(result.map_or_else(LiveAction::Failed, LiveAction::Received)))
+
+        let action = match result {
+            Ok(steps) => LiveAction::Received(steps),
+            Err(Failure::Coming) => LiveAction::Coming,
+            Err(failure) => LiveAction::Failed(failure.reason()),
+        };
+        is_wanted.then_some(Action::Live(action))
     }
 
     fn command(&self, command: &Command) {
         let refused = self.send.reform(|why| Action::Live(LiveAction::Refused(why)));
         match serde_json::to_string(command) {
             Ok(json) => {
-                let done = move |result: Result<_, _>| result.err().into_iter().for_each(|why| refused.emit(why));
+                let done = move |result: Result<_, Failure>| {
+                    if let Err(failure) = result {
+                        refused.emit(failure.reason());
+                    }
+                };
                 browser::live::request("live/command", Some(&json), done.into());
             }
             Err(error) => refused.emit(error.to_string()),
@@ -74,7 +87,7 @@ impl Requests {
 
         let done = self.polled.reform(move |result| Polled { from, result });
         let ask = move || browser::live::request(&format!("live/events?from={from}"), None, done);
-        if matches!(live.connection, Connection::Lost(_)) {
+        if matches!(live.connection, Connection::Coming | Connection::Lost(_)) {
             Timeout::new(RETRY_MS, ask).forget();
         } else {
             ask();
