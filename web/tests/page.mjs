@@ -275,13 +275,21 @@ export class Lab {
 
   // As fast as the page goes: a test waits for events, not for people.
   async hurry() {
-    for (let i = 0; i < 12; i += 1) await this.press('Faster');
+    await this.pressOften('Faster', 12);
+  }
+
+  // Each search for a button waits for the frame that is being drawn, so this searches only once.
+  async pressOften(name, times) {
+    await this.button(name).first().evaluate((button, left) => {
+      for (; left > 0; left -= 1) button.click();
+    }, times);
+    await this.arrived();
   }
 
   // Sets the speed: 0 is ×1, each step doubles it.
   async speed(power) {
-    for (let i = 0; i < 12; i += 1) await this.press('Slower');
-    for (let i = -6; i < power; i += 1) await this.press('Faster');
+    await this.pressOften('Slower', 12);
+    await this.pressOften('Faster', power + 6);
   }
 
   async cut(groupA, groupB, verb = 'Cut') {
