@@ -164,8 +164,8 @@ fn last_change(path: &Path) -> io::Result<SystemTime> {
 fn build(root: &Path, out: &Path, lab: &Path) -> Result<(), Box<dyn Error>> {
     let target = out.join("lab-build");
     let mut cargo = Command::new(env::var("CARGO")?);
-    cargo.current_dir(root).args(["run", "--locked", "--package", "xtask", "--", "lab", "--out"]).arg(lab);
-    cargo.env("CARGO_TARGET_DIR", &target).stdin(Stdio::null());
+    cargo.current_dir(root).args(["run", "--locked", "--package", "xtask-lab", "--", "embed"]).arg(lab);
+    cargo.env("CARGO_TARGET_DIR", &target).env("CARGO_INCREMENTAL", "0").stdin(Stdio::null());
     // These settings of the program's build don't apply to the lab.
     for name in ["CARGO_ENCODED_RUSTFLAGS", "RUSTFLAGS", "CARGO_BUILD_TARGET", "PROFILE", "TARGET", "HOST"] {
         cargo.env_remove(name);

@@ -42,7 +42,7 @@ pub fn build(progress: &ProgressLine) -> Result<Vec<PathBuf>> {
     let mut package = cargo();
     package.current_dir(&source).env("CARGO_TARGET_DIR", &out);
     package.args(["package", "--locked", "--no-verify", "--workspace"]);
-    package.args(["xtask", "xtask-brotli", "zebu-example-driver"].map(|name| format!("--exclude={name}")));
+    package.args(["xtask*", "zebu-example-driver"].map(|name| format!("--exclude={name}")));
     run::require_success(&mut package, progress, COMMAND_TIMEOUT)?;
 
     let folder = out.join("package");
@@ -95,6 +95,6 @@ mod tests {
         let profile = release_profile(&read_text(&root().join("Cargo.toml")).unwrap());
         let tables: Vec<_> = profile.lines().filter(|line| line.starts_with('[')).collect();
         assert_eq!(tables, ["[profile.release]", "[profile.release.package]"]);
-        assert!(profile.contains("lto = \"thin\""));
+        assert!(profile.contains("codegen-units = 1"));
     }
 }

@@ -11,8 +11,8 @@ use crate::count::Count;
 use crate::progress::ProgressLine;
 use crate::references::Repository;
 use crate::stage::Outcome;
-use crate::workspace::{self, NATIVE_CRATES, cargo, root};
-use crate::{run, setup};
+use crate::workspace::{self, NATIVE_CRATES, cargo, quick_cargo, root};
+use crate::{run, setup, toolchain};
 
 /// The time limit of a command. A lint gets little of the processor until the tests are built, so it includes that time.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(4800);
@@ -116,23 +116,15 @@ fn has_advisory_database() -> bool {
 /// # Errors
 /// Cargo can't be started.
 pub fn clippy(progress: &ProgressLine) -> Result<Outcome> {
-    let mut command = cargo();
-    // The lab may be written at the same time.
-    command.env("ZEBU_LAB", "none").arg("clippy").args(NATIVE_CRATES).args(["--all-targets", "--", "-D", "warnings"]);
-    let mut outcome = Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?);
-    let mut command = cargo();
-    command.args(["clippy", "-pxtask-brotli", "--", "-D", "warnings"]);
-    outcome.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
+    // With the whole workspace and the checkpoints, the libraries keep their features and are checked once.
+    let like_the_demo = ["--no-default-features", "--features=zebu-core/checkpoint"];
 
-    // The server of `cargo xtask demo`. With the whole workspace, most libraries keep their features and are checked once.
-    let mut command = cargo();
-    command.env("ZEBU_LAB", "none").arg("clippy").args(NATIVE_CRATES).args([
-        "--no-default-features",
-        "--",
-        "-D",
-        "warnings",
-    ]);
-    outcome.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
+    let mut outcome = Outcome::default();
+    for options in [&["--all-targets"][..], &like_the_demo] {
+        let mut command = quick_cargo();
+        command.env("ZEBU_LAB", "none").args(["clippy", "--workspace", "--exclude=zebu-web"]).args(options);
+        outcome.add(Outcome::check(run::capture(command.args(["--", "-D", "warnings"]), progress, COMMAND_TIMEOUT)?));
+    }
     Ok(outcome)
 }
 
@@ -142,43 +134,53 @@ pub fn clippy(progress: &ProgressLine) -> Result<Outcome> {
 /// Cargo can't be started, or the target can't be installed.
 pub fn clippy_wasm(progress: &ProgressLine) -> Result<Outcome> {
     let target = "wasm32-unknown-unknown";
-    setup::rust_target(target, progress)?;
-    let mut command = cargo();
+    toolchain::rust_target(target, progress)?;
+    let mut command = quick_cargo();
     // The crates of this workspace that it uses are linted too.
-    command.args(["clippy", "-pzebu-web", "--target", target, "--", "-D", "warnings"]);
+    command.args(["clippy", "-pzebu-web", "-pxtask-lab", "--bin=zebu-web", "--target", target, "--", "-D", "warnings"]);
     Ok(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?))
 }
 
-/// Checks that the core compiles for targets without the standard library.
+/// Checks that the core compiles for a target without the standard library.
 ///
 /// # Errors
 /// Cargo can't be started, or a target can't be installed.
 pub fn no_std(progress: &ProgressLine) -> Result<Outcome> {
-    let mut command = cargo();
-    command.args(["check", "--keep-going", "-pzebu-core"]);
-    for target in ["wasm32v1-none", "thumbv7em-none-eabi"] {
-        setup::rust_target(target, progress)?;
-        command.args(["--target", target]);
-    }
-    Ok(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?))
+    core_for("thumbv7em-none-eabi", progress)
 }
 
-/// Checks that the programs compile for macOS and Windows without warnings.
+fn core_for(target: &str, progress: &ProgressLine) -> Result<Outcome> {
+    toolchain::rust_target(target, progress)?;
+
+    let mut outcome = Outcome::default();
+    // No other stage compiles zebu-sim as the demo's server has it.
+    for package in [&["-pzebu-core"][..], &["-pzebu-sim", "--no-default-features"]] {
+        let mut command = quick_cargo();
+        command.args(["check", "--target", target]).args(package);
+        outcome.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
+    }
+    Ok(outcome)
+}
+
+/// Checks that the programs compile for macOS and Windows without warnings, and the core for bare WebAssembly.
 ///
 /// # Errors
 /// Cargo can't be started, or a target can't be installed.
 pub fn platforms(progress: &ProgressLine) -> Result<Outcome> {
-    let mut command = cargo();
+    let mut command = quick_cargo();
     // The other crates have no code for a system, so the stage `clippy` has seen all of it.
     command.env("ZEBU_LAB", "none").args(["clippy", "--keep-going", "--no-deps"]);
-    command.args(["-pzebu", "-pzebu-commands", "-pzebu-server", "-pxtask"]);
+    command.args(["-pzebu", "-pzebu-commands", "-pzebu-server", "-pxtask", "-pxtask-lab", "-pxtask-launcher"]);
     for target in ["aarch64-apple-darwin", "x86_64-pc-windows-gnu"] {
-        setup::rust_target(target, progress)?;
+        toolchain::rust_target(target, progress)?;
         command.args(["--target", target]);
         // Nothing is linked, so the C code isn't needed. Building it would require a cross compiler.
         command.args(C_LIBRARIES.map(|name| format!("--config=target.{target}.{name}.rustc-link-lib=[]")));
     }
-    Ok(Outcome::check(run::capture(command.args(["--", "-D", "warnings"]), progress, COMMAND_TIMEOUT)?))
+
+    let mut outcome = Outcome::check(run::capture(command.args(["--", "-D", "warnings"]), progress, COMMAND_TIMEOUT)?);
+    outcome.add(core_for("wasm32v1-none", progress)?);
+    Ok(outcome)
 }
 
 /// Checks that the documentation of the libraries builds without warnings.
@@ -186,12 +188,12 @@ pub fn platforms(progress: &ProgressLine) -> Result<Outcome> {
 /// # Errors
 /// Cargo can't be started.
 pub fn rustdoc(progress: &ProgressLine) -> Result<Outcome> {
-    let mut command = cargo();
+    let mut command = quick_cargo();
     // With the whole workspace, most dependencies have the features with which Clippy has checked them.
     command.arg("doc").args(NATIVE_CRATES).args(["--lib", "--no-deps", "--keep-going"]);
-    let mut pages = cargo();
+    let mut pages = quick_cargo();
     pages.args(["doc", "-pzebu-web", "--no-deps", "--target", "wasm32-unknown-unknown"]);
-    setup::rust_target("wasm32-unknown-unknown", progress)?;
+    toolchain::rust_target("wasm32-unknown-unknown", progress)?;
 
     let mut outcome = Outcome::default();
     for mut command in [command, pages] {
@@ -206,7 +208,7 @@ pub fn rustdoc(progress: &ProgressLine) -> Result<Outcome> {
 /// # Errors
 /// Cargo can't be started.
 pub fn fuzz(progress: &ProgressLine) -> Result<Outcome> {
-    let mut command = cargo();
+    let mut command = quick_cargo();
     command.current_dir(root().join("fuzz")).args(["check", "--all-targets", "--locked", "--target-dir"]);
     command.arg(workspace::target().join("test-tools/fuzz"));
     // Nothing is linked, so libFuzzer isn't needed. Building it would require a C++ compiler.

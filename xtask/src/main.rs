@@ -1,34 +1,29 @@
 //! `cargo xtask`: builds, runs, tests and measures Zebu.
 
 mod bench;
-mod checked;
 mod compat;
 mod count;
 mod crates;
-mod demo;
 mod font;
-mod lab;
 mod layers;
 mod lint;
-mod output;
 mod package;
-mod page;
 mod pgo;
 mod ports;
-mod progress;
+mod program;
 mod references;
-mod run;
+mod rust_tests;
 mod setup;
-mod single_file;
+mod sim;
 mod stage;
 mod test;
 mod third_party;
-mod workspace;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
+use xtask_lab::{demo, lab, output, progress, run, toolchain, workspace};
 
 use crate::output::{say, say_error};
 use crate::workspace::root;
@@ -51,11 +46,8 @@ enum Command {
         /// Build quickly, into target/demo-lab/. The resulting lab is larger and slower.
         #[arg(long, conflicts_with = "out")]
         quick: bool,
-        /// Used by `cargo xtask demo`.
-        #[arg(long, hide = true, requires = "quick")]
-        for_demo: bool,
     },
-    /// Build Zebu and the lab, then run three servers and the lab on this machine.
+    /// Build the lab and open it, then build three servers and run them on this machine.
     Demo {
         /// Options for `zebu demo`: --data DIR, --http ADDRESS, --client-ports FIRST-LAST,
         /// --quorum-port PORT, --election-port PORT, --admin-port PORT.
@@ -68,7 +60,7 @@ enum Command {
     Licenses,
     /// Regenerate the lab's Chinese fonts. Run this when a test reports missing characters.
     Font,
-    /// Install the test tools and run all tests.
+    /// Install the test tools and try every part once, or run all tests.
     Test(test::Args),
     /// Compare Zebu with Apache ZooKeeper, using other projects' clients and their tests.
     ///
@@ -82,12 +74,15 @@ enum Command {
 
 fn main() -> ExitCode {
     let result = match Cli::parse().command {
-        Command::Lab { for_demo: true, .. } => demo::build_lab().map(|()| ExitCode::SUCCESS),
-        Command::Lab { quick: true, .. } => lab::build_quickly(progress::ProgressLine::start("lab")).map(|()| {
-            say!("{}", lab::quick_dir().display());
-            ExitCode::SUCCESS
-        }),
-        Command::Lab { out, quick: false, .. } => lab::build(&out.unwrap_or_else(|| root().join("dist"))).map(|lab| {
+        Command::Lab { quick: true, .. } => {
+            let progress = progress::ProgressLine::start("lab");
+            lab::build_quickly(&progress).map(|_| {
+                progress.finish(&format!("ready; also as one file, {}", lab::quick_file().display()));
+                say!("{}", lab::quick_dir().display());
+                ExitCode::SUCCESS
+            })
+        }
+        Command::Lab { out, quick: false } => lab::build(&out.unwrap_or_else(|| root().join("dist"))).map(|lab| {
             say!("{lab}");
             ExitCode::SUCCESS
         }),

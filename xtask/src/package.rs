@@ -14,7 +14,7 @@ use crate::count::Count;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::{self, empty, read_text, root, target, walk};
-use crate::{checked, crates, demo, lab, pgo, run, setup, third_party};
+use crate::{crates, lab, pgo, program, run, setup, third_party};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
 
@@ -45,7 +45,7 @@ const OLDEST_GLIBC: (u32, u32) = (2, 17);
 #[derive(Debug, clap::Args)]
 #[group(id = "package")]
 pub struct Args {
-    /// Package the plain release build, without profile-guided optimisation. It builds sooner, but runs slower.
+    /// Build without profile-guided optimisation. It builds sooner, but runs slower.
     #[arg(long)]
     no_pgo: bool,
     /// Pack all crates for crates.io instead, into target/crates/package/. Nothing is published.
@@ -67,7 +67,7 @@ pub fn build(args: &Args) -> Result<Vec<PathBuf>> {
     setup::linux()?;
     lab::build_with(&progress)?;
     let zebu = if args.no_pgo {
-        demo::release_binary(&progress)?
+        program::optimised(pgo::PROFILE, &progress)?
     } else {
         pgo::binary(&progress).context("profile-guided optimisation failed; `--no-pgo` builds packages without it")?
     };
@@ -87,7 +87,7 @@ pub fn build(args: &Args) -> Result<Vec<PathBuf>> {
 /// As [`build`].
 pub fn test(progress: &ProgressLine) -> Result<Outcome> {
     // The two builds for profile-guided optimisation would take too long. No test runs them, only their training.
-    let zebu = checked::program(progress)?;
+    let zebu = program::with_lab(progress)?;
     let training = target().join("test-data/training");
     pgo::training::run(&zebu, &training, &training, progress)?;
     let packages = build_with(zebu, progress)?;

@@ -1,7 +1,6 @@
 //! Commands that consist of named stages, such as `cargo xtask test`.
 
 use std::process::ExitCode;
-use std::sync::RwLock;
 use std::time::Instant;
 use std::{panic, thread};
 
@@ -29,6 +28,11 @@ pub struct Outcome {
 }
 
 impl Outcome {
+    /// The result of a stage that counts as one test, and returns an error if it fails.
+    pub fn passed() -> Self {
+        Self { count: Count::check(true), output: String::new() }
+    }
+
     /// The result of a tool that counts as one test, such as a linter.
     pub fn check(finished: Finished) -> Self {
         Self { count: Count::check(finished.status.success()), output: finished.output }
@@ -64,37 +68,43 @@ pub struct Args {
 }
 
 impl Args {
+    /// Whether some stages were named.
+    pub fn names_stages(&self) -> bool {
+        !self.only.is_empty()
+    }
+
     fn selects(&self, stage: &Stage) -> bool {
         self.only.is_empty() || self.only.iter().any(|name| name == stage.name)
     }
+}
+
+/// Stages that share the machine. The next group begins when all of them have ended.
+#[derive(Clone, Copy)]
+pub struct Group<'a> {
+    /// They run one after the other. A failure doesn't stop the later ones.
+    pub stages: &'a [Stage],
+    /// So do these, at the same time as the others. They use the cores that those leave idle.
+    pub beside: &'a [Stage],
 }
 
 /// The stages of a command.
 pub struct Plan<'a> {
     /// The words after `cargo xtask`.
     pub command: &'a str,
-    /// They run one after the other. A failure doesn't stop the later ones.
-    pub stages: &'a [Stage],
-    /// So do these, at the same time as the others. They use the cores that those leave idle.
-    pub beside: &'a [Stage],
+    pub groups: &'a [Group<'a>],
     /// A stage that needs something [`Unavailable`] is listed as skipped and doesn't fail.
     pub may_skip: bool,
 }
 
-/// Each stage that runs beside the others reads it.
-static MACHINE: RwLock<()> = RwLock::new(());
-
-/// Waits until no stage runs beside this one, and lets none begin until the result is dropped.
-pub fn alone() -> impl Sized {
-    MACHINE.write()
-}
+/// The name of a stage with its numbers, or with the reason why it was skipped.
+type StageResult = (&'static str, Result<Count>);
 
 /// Runs the selected stages of `command` in order.
 ///
 /// # Errors
 /// As [`Plan::run`].
 pub fn run(command: &str, stages: &[Stage], args: &Args) -> Result<ExitCode> {
-    Plan { command, stages, beside: &[], may_skip: false }.run(args)
+    Plan { command, groups: &[Group { stages, beside: &[] }], may_skip: false }.run(args)
 }
 
 impl Plan<'_> {
@@ -103,7 +113,7 @@ impl Plan<'_> {
     /// # Errors
     /// `--only` names an unknown stage.
     pub fn run(&self, args: &Args) -> Result<ExitCode> {
-        let all = || self.beside.iter().chain(self.stages);
+        let all = || self.groups.iter().flat_map(|group| group.beside.iter().chain(group.stages));
         if args.list {
             all().for_each(|stage| say!("{:<16} {}", stage.name, stage.about));
             return Ok(ExitCode::SUCCESS);
@@ -116,30 +126,30 @@ impl Plan<'_> {
         }
 
         let began = Instant::now();
-        let [stages, beside] = [self.stages, self.beside].map(|list| list.iter().filter(|stage| args.selects(stage)));
-        let results = thread::scope(|scope| {
-            let is_only_line = stages.clone().next().is_none();
-            let others = scope.spawn(move || {
-                if !is_only_line {
-                    lower_priority();
-                }
-                let run = |stage: &Stage| {
-                    let _turn = MACHINE.read();
-                    self.run_stage(stage, is_only_line)
-                };
-                beside.map(run).collect::<Vec<_>>()
-            });
-
-            let own: Vec<_> = stages.map(|stage| self.run_stage(stage, true)).collect();
-            others.join().unwrap_or_else(|cause| panic::resume_unwind(cause)).into_iter().chain(own).collect::<Vec<_>>()
-        });
+        let results = self.groups.iter().flat_map(|group| self.run_group(group, args)).collect();
 
         say_error!("{:<14} {:>6.1} s", "all stages", began.elapsed().as_secs_f64());
         Ok(self.sum_up(results))
     }
 
-    /// The error is the reason why it was skipped.
-    fn run_stage(&self, stage: &Stage, shows_activity: bool) -> (&'static str, Result<Count>) {
+    fn run_group(&self, group: &Group<'_>, args: &Args) -> Vec<StageResult> {
+        let [stages, beside] = [group.stages, group.beside].map(|list| list.iter().filter(|stage| args.selects(stage)));
+        let is_only_line = stages.clone().next().is_none();
+
+        thread::scope(|scope| {
+            let others = scope.spawn(move || {
+                if !is_only_line {
+                    lower_priority();
+                }
+                beside.map(|stage| self.run_stage(stage, is_only_line)).collect::<Vec<_>>()
+            });
+
+            let own: Vec<_> = stages.map(|stage| self.run_stage(stage, true)).collect();
+            others.join().unwrap_or_else(|cause| panic::resume_unwind(cause)).into_iter().chain(own).collect()
+        })
+    }
+
+    fn run_stage(&self, stage: &Stage, shows_activity: bool) -> StageResult {
         let progress = if shows_activity { ProgressLine::start(stage.name) } else { ProgressLine::silent(stage.name) };
         let outcome = match (stage.run)(&progress) {
             Ok(outcome) => outcome,
@@ -160,7 +170,7 @@ impl Plan<'_> {
         (stage.name, Ok(outcome.count))
     }
 
-    fn sum_up(&self, results: Vec<(&str, Result<Count>)>) -> ExitCode {
+    fn sum_up(&self, results: Vec<StageResult>) -> ExitCode {
         let (mut total, mut failed) = (Count::default(), Vec::new());
         for (name, result) in results {
             match result {
@@ -184,8 +194,8 @@ impl Plan<'_> {
 /// all stages.
 fn lower_priority() {
     #[cfg(target_os = "linux")]
-    if let Err(error) = rustix::process::nice(15) {
-        say_error!("can't lower the priority of the lints, so they may slow the tests down: {error}");
+    if let Err(error) = rustix::process::nice(19) {
+        say_error!("can't lower the priority of some stages, so they may slow the tests down: {error}");
     }
 }
 
@@ -198,8 +208,9 @@ mod tests {
         let args = Args { only: Vec::new(), list: false };
         let exit_code = |run, may_skip| {
             let stages = &[Stage { name: "a", about: "", run }];
-            let as_main = Plan { command: "test", stages, beside: &[], may_skip }.run(&args).unwrap();
-            assert_eq!(Plan { command: "test", stages: &[], beside: stages, may_skip }.run(&args).unwrap(), as_main);
+            let run = |group| Plan { command: "test", groups: &[group], may_skip }.run(&args).unwrap();
+            let as_main = run(Group { stages, beside: &[] });
+            assert_eq!(run(Group { stages: &[], beside: stages }), as_main);
             as_main
         };
         let unavailable: fn(&ProgressLine) -> Result<Outcome> = |_| Err(Unavailable("no browser".into()).into());

@@ -10,7 +10,7 @@ use super::{counted_script, zebu};
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::{cargo, root, target};
-use crate::{checked, run, setup};
+use crate::{run, setup};
 
 /// Runs the scripts against Apache ZooKeeper and Zebu. The run against Apache's server checks the scripts themselves.
 ///
@@ -22,14 +22,6 @@ pub fn both(progress: &ProgressLine) -> Result<Outcome> {
     let mut outcome = scripts("apache", class_path, progress)?;
     outcome.add(zebu_only(&zebu(progress)?, progress)?);
     Ok(outcome)
-}
-
-/// Runs the scripts against Zebu only.
-///
-/// # Errors
-/// A tool can't be installed or started.
-pub fn quick(progress: &ProgressLine) -> Result<Outcome> {
-    zebu_only(&checked::program(progress)?, progress)
 }
 
 fn zebu_only(zebu: &Path, progress: &ProgressLine) -> Result<Outcome> {

@@ -1,4 +1,4 @@
-//! Runs the large exhaustive searches. The small ones are among the tests of `zebu-sim`.
+//! Runs the large exhaustive searches. The small ones are among the Rust tests of `zebu-sim`.
 
 use std::process::Command;
 

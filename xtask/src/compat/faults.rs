@@ -11,15 +11,10 @@ use crate::output::say;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::{cargo, root, target};
-use crate::{checked, count, run, setup};
+use crate::{count, run, setup};
 
 /// The duration in seconds, unless `ZEBU_FAULTS_SECONDS` is set.
 const SECONDS: u64 = 240;
-
-/// The duration in `cargo xtask test`.
-const QUICK_SECONDS: u64 = 45;
-/// The seed in `cargo xtask test`. It is fixed so that each run has the same faults.
-const QUICK_SEED: u64 = 184;
 
 /// Runs rounds until the time is over, each with a new seed.
 ///
@@ -31,7 +26,7 @@ pub fn run(progress: &ProgressLine) -> Result<Outcome> {
         Err(_) => SECONDS,
     };
     setup::isolated_hosts(progress)?;
-    let outcome = rounds(zebu(progress)?, seconds, None, progress)?;
+    let outcome = rounds(zebu(progress)?, seconds, progress)?;
     if outcome.count.failed == 0 {
         // After a failure, the caller prints it.
         say!("{}", outcome.output.trim_end());
@@ -39,19 +34,7 @@ pub fn run(progress: &ProgressLine) -> Result<Outcome> {
     Ok(outcome)
 }
 
-/// Runs one short round. It is skipped on machines without the necessary permissions.
-///
-/// # Errors
-/// A tool can't be installed or started.
-pub fn quick(progress: &ProgressLine) -> Result<Outcome> {
-    if let Err(reason) = setup::isolation_allowed(progress) {
-        return Ok(Outcome { count: count::Count::default(), output: format!("faults ... skipped '{reason:#}'") });
-    }
-    setup::isolated_hosts(progress)?;
-    rounds(checked::program(progress)?, QUICK_SECONDS, Some(QUICK_SEED), progress)
-}
-
-fn rounds(zebu: PathBuf, seconds: u64, seed: Option<u64>, progress: &ProgressLine) -> Result<Outcome> {
+fn rounds(zebu: PathBuf, seconds: u64, progress: &ProgressLine) -> Result<Outcome> {
     let python = setup::python(progress)?;
     let script = |arguments: &[&str]| {
         let mut command = Command::new(&python);
@@ -68,9 +51,6 @@ fn rounds(zebu: PathBuf, seconds: u64, seed: Option<u64>, progress: &ProgressLin
     command.env("ZEBU", zebu).env("ZEBU_HISTORY_CHECKER", checker);
     command.env("ZEBU_TEST_DIR", &dir).env("PYTHONUNBUFFERED", "1");
     command.env("ZEBU_FAULTS_SECONDS", seconds.to_string());
-    if let Some(seed) = seed {
-        command.env("ZEBU_FAULTS_SEED", seed.to_string());
-    }
     // The last round can exceed the time, and its histories are checked afterwards.
     let limit = COMMAND_TIMEOUT + Duration::from_secs(2 * seconds);
     let mut outcome = Outcome::counted(run::capture(&mut command, progress, limit)?, count::summary_line);

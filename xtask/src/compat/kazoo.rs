@@ -18,13 +18,10 @@ use crate::ports;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::{read_text, root, target};
-use crate::{checked, run, setup};
+use crate::{run, setup};
 
 /// The time limit of one test in seconds. It is longer than in kazoo's own CI, so that tests pass on a busy machine.
 const TEST_LIMIT: u32 = 180;
-
-/// The test files for `cargo xtask test`. They cover all operations, ACLs, TLS, watches and queues in little time.
-const QUICK: [&str; 4] = ["test_cache.py", "test_client.py", "test_counter.py", "test_queue.py"];
 
 /// The ensemble that the test suite starts.
 #[derive(Clone, Copy)]
@@ -60,20 +57,6 @@ pub fn voters(progress: &ProgressLine) -> Result<Outcome> {
 /// A tool can't be installed or started.
 pub fn observer(progress: &ProgressLine) -> Result<Outcome> {
     compare_with_apache(OBSERVER, progress)
-}
-
-/// Runs some of the tests against three Zebu servers. All of them must pass, except those in the table of expected
-/// differences. No comparison with Apache ZooKeeper is needed, because its servers pass every test that isn't skipped.
-///
-/// # Errors
-/// A tool can't be installed or started.
-pub fn quick(progress: &ProgressLine) -> Result<Outcome> {
-    let zebu = checked::program(progress)?;
-    let suite = Suite::set_up(progress)?;
-    let dir = test_dir("kazoo-own")?;
-    let tests: Vec<_> = QUICK.iter().map(|file| format!("kazoo/tests/{file}")).collect();
-    let (report, output) = suite.run(&System::Zebu(&zebu), VOTERS, &tests, &dir, progress)?;
-    outcome_of(&report, output, &dir)
 }
 
 /// Runs all tests against three Zebu servers, with TLS on every connection of a client.

@@ -1,6 +1,5 @@
 //! `cargo xtask compat`: compares Zebu with Apache ZooKeeper, using other projects' clients and their tests.
-//!
-//! Tests that don't need Java also run in `cargo xtask test`, as shorter versions.
+//! It also has the checks that take too long for each change.
 
 mod api;
 mod clients;
@@ -29,11 +28,8 @@ use crate::output::say;
 use crate::progress::ProgressLine;
 use crate::stage::{Outcome, Stage};
 use crate::workspace::target;
-use crate::{count, demo, run};
+use crate::{count, lint, program, run, rust_tests, sim};
 
-pub use clients::quick as quick_clients;
-pub use faults::quick as quick_faults;
-pub use kazoo::quick as quick_kazoo;
 pub use shells::quick as quick_shells;
 
 /// The time limit of a command. Only a command that hangs takes so long.
@@ -59,6 +55,8 @@ pub const STAGES: &[Stage] = &[
     },
     Stage { name: "live", about: "the lab's Live view of a mixed ensemble, and of Apache's", run: live::run },
     Stage { name: "kerberos", about: "the feature `kerberos`, with a KDC and the Java client", run: kerberos::run },
+    Stage { name: "fuzz", about: "build of the fuzz targets", run: lint::fuzz },
+    Stage { name: "platforms", about: "lints of the programs for macOS and Windows", run: lint::platforms },
     Stage { name: "wine", about: "the program for Windows, under Wine", run: platforms::wine },
     Stage { name: "arm", about: "the program for Linux on ARM, under qemu", run: platforms::arm },
     Stage { name: "musl", about: "the static program for Linux", run: platforms::musl },
@@ -81,6 +79,12 @@ pub const STAGES: &[Stage] = &[
     },
     Stage { name: "graphs", about: "twenty sets of cut links, with Zebu and with Apache ZooKeeper", run: graphs::run },
     Stage {
+        name: "searches",
+        about: "the Rust tests that search longest, in elections and lessons",
+        run: rust_tests::searches,
+    },
+    Stage { name: "sim", about: "12,000 simulations with random faults", run: |p| sim::many_seeds(&zebu(p)?, p) },
+    Stage {
         name: "exhaustive",
         about: "every order of events of three servers, with large bounds",
         run: exhaustive::run,
@@ -97,7 +101,7 @@ pub const STAGES: &[Stage] = &[
 
 /// The server to test: the program in `ZEBU`, or the release build.
 pub fn zebu(progress: &ProgressLine) -> Result<PathBuf> {
-    zebu_or(demo::release_binary, progress)
+    zebu_or(program::release, progress)
 }
 
 /// The program in `ZEBU`, or the result of `build`.

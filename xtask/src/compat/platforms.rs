@@ -9,7 +9,7 @@ use super::{COMMAND_TIMEOUT, clear, test_dir};
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::{cargo, root, target};
-use crate::{count, run, setup};
+use crate::{count, run, setup, toolchain};
 
 const TESTS: &str = "native/compat/platforms";
 const WINDOWS_GCC: &str = "x86_64-w64-mingw32-gcc";
@@ -62,7 +62,7 @@ pub fn musl(progress: &ProgressLine) -> Result<Outcome> {
 
 /// Makes a debug build without the lab.
 fn build(triple: &str, progress: &ProgressLine) -> Result<PathBuf> {
-    setup::rust_target(triple, progress)?;
+    toolchain::rust_target(triple, progress)?;
 
     let mut build = cargo();
     build.args(["build", "--locked", "--package", "zebu", "--target", triple]);

@@ -12,7 +12,7 @@ use super::{counted_script, zebu};
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::root;
-use crate::{checked, setup};
+use crate::{program, setup};
 
 /// Tests the C client's shell with Apache ZooKeeper and Zebu, through a server of each role.
 ///
@@ -35,7 +35,7 @@ pub fn zkcli(progress: &ProgressLine) -> Result<Outcome> {
 /// # Errors
 /// A tool can't be installed or started.
 pub fn quick(progress: &ProgressLine) -> Result<Outcome> {
-    zebu_only("cli_mt", &checked::program(progress)?, progress)
+    zebu_only("cli_mt", &program::with_lab(progress)?, progress)
 }
 
 fn both(shell: &str, progress: &ProgressLine) -> Result<Outcome> {

@@ -53,6 +53,7 @@ pub fn check(progress: &ProgressLine) -> Result<Outcome> {
         problems.extend(module_problems(&source, &imports));
     }
     problems.extend(forgotten_tests(&files)?);
+    problems.extend(demo_problem(progress)?);
 
     for (package, other) in APART {
         let mut tree = cargo();
@@ -63,6 +64,15 @@ pub fn check(progress: &ProgressLine) -> Result<Outcome> {
         }
     }
     Ok(Outcome { count: Count::check(problems.is_empty()), output: problems.join("\n") })
+}
+
+/// The first demo would wait for the simulator a second time.
+fn demo_problem(progress: &ProgressLine) -> Result<Option<String>> {
+    let options = ["-pzebu", "--no-default-features", "--edges=features,no-dev", "--invert=zebu-sim"];
+    let tree = run::require_success(cargo().arg("tree").args(options), progress, Duration::from_secs(600))?;
+
+    let has_simulator = tree.contains("zebu-sim feature \"simulator\"");
+    Ok(has_simulator.then(|| format!("the demo's server contains the simulator:\n{tree}")))
 }
 
 fn module_problems(source: &str, imports: &Imports) -> Vec<String> {

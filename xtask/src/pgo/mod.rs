@@ -11,9 +11,12 @@ use anyhow::{Context, Result, ensure};
 
 use crate::progress::ProgressLine;
 use crate::workspace::{cargo, empty, root, target, walk};
-use crate::{lab, run, setup};
+use crate::{lab, run, toolchain};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(3600);
+
+/// The Cargo profile of the packages.
+pub const PROFILE: &str = "packaged";
 
 /// Builds the optimised program, which contains the lab from `dist/`. Repeats only the steps that are out of date.
 ///
@@ -23,7 +26,7 @@ pub fn binary(progress: &ProgressLine) -> Result<PathBuf> {
     for name in ["RUSTFLAGS", "CARGO_ENCODED_RUSTFLAGS"] {
         ensure!(std::env::var_os(name).is_none(), "{name} would replace the flags of this build; unset it");
     }
-    let profdata = setup::llvm_tool("llvm-profdata", progress)?;
+    let profdata = toolchain::llvm_tool("llvm-profdata", progress)?;
     if !root().join("dist/index.html").is_file() {
         lab::build_with(progress)?;
     }
@@ -50,16 +53,16 @@ pub fn binary(progress: &ProgressLine) -> Result<PathBuf> {
     build(&dir.join("optimised"), &flags, progress)
 }
 
-/// Builds the release version in `dir`, with these flags for the compiler.
+/// Builds the program in `dir`, with these flags for the compiler.
 fn build(dir: &Path, flags: &[String], progress: &ProgressLine) -> Result<PathBuf> {
-    let host = setup::rustc_value("host-tuple", progress)?;
+    let host = toolchain::rustc_value("host-tuple", progress)?;
     let mut build = cargo();
     // With a target, the flags don't apply to build scripts and macros.
-    build.args(["build", "--release", "--package", "zebu", "--target", &host]).env("CARGO_TARGET_DIR", dir);
+    build.args(["build", "--profile", PROFILE, "--package", "zebu", "--target", &host]).env("CARGO_TARGET_DIR", dir);
     // A list of strings in JSON is also one in TOML.
     build.arg(format!("--config=target.'{host}'.rustflags={}", serde_json::to_string(flags)?));
     run::require_success(&mut build, progress, COMMAND_TIMEOUT)?;
-    Ok(dir.join(host).join("release/zebu"))
+    Ok(dir.join(host).join(PROFILE).join("zebu"))
 }
 
 /// False also if one of the files is missing.

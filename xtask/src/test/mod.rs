@@ -1,53 +1,131 @@
-//! `cargo xtask test`: runs all tests in stages.
+//! `cargo xtask test`: runs the tests in two tiers. The first tries every part once; the second has the rest.
 
 mod processes;
 mod quick;
 
-use std::process::{Command, ExitCode};
+use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 
-use crate::checked::{self, PROFILE, cargo_for_tests, program};
-use crate::count::{self, Count};
+use crate::count::Count;
 use crate::progress::ProgressLine;
-use crate::stage::{self, Outcome, Plan, Stage};
-use crate::workspace::{NATIVE_CRATES, cargo, root};
-use crate::{compat, layers, lint, package, run, setup};
+use crate::stage::{self, Group, Outcome, Plan, Stage};
+use crate::{compat, layers, lint, package, program, rust_tests, setup, sim};
 
 /// The time limit of a command. Only a command that hangs takes so long.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(2400);
 
-/// The examples that need no running server.
-const EXAMPLES: [&str; 3] = ["embedded", "leader_failure", "three_servers"];
-
 /// The most bytes that the first picture of the lab may need with Brotli.
 const LAB_BYTES: usize = 1_440_000;
 
-/// The number of seeds to simulate, divided among [`SIM_MODES`].
-const SIM_SEEDS: u64 = 12_000;
+const FORMAT: Stage = Stage { name: "fmt", about: "formatting of Rust code", run: lint::fmt };
+const REFERENCES: Stage =
+    Stage { name: "references", about: "links in documents, and references to files", run: lint::references };
+const LAYERS: Stage =
+    Stage { name: "layers", about: "order of modules and crates; no import cycle", run: layers::check };
 
-/// The options of each mode of `zebu sim`.
-const SIM_MODES: &[&[&str]] = &[
-    &[],
-    &["--model"],
-    &["--reconfig"],
-    &["--local-sessions"],
-    &["--operator"],
-    &["--failures", "power-cut,dead-connection,busy-server,hung-disk,mixed-lists,late-clients,partial-repair"],
+/// What `cargo xtask test` runs.
+const FIRST_TIER: &[Group<'_>] = &[
+    Group {
+        stages: &[Stage { name: "build", about: "build of the program and of all Rust tests", run: rust_tests::build }],
+        beside: &[
+            Stage {
+                name: "tools",
+                about: "installation of kazoo and the browser's tools",
+                run: |p| on_linux(processes::tools, p),
+            },
+            FORMAT,
+            REFERENCES,
+            LAYERS,
+        ],
+    },
+    // Cargo runs one build at a time, so `unit` begins when the lab is compiled.
+    Group {
+        stages: &[
+            Stage {
+                name: "servers",
+                about: "server processes with kazoo, through kills and restarts",
+                run: |p| on_linux(processes::servers, p),
+            },
+            Stage {
+                name: "seeds",
+                about: "simulations with random faults; detection of injected bugs",
+                run: sim::first_seeds,
+            },
+            Stage { name: "unit", about: "unit, scenario and property tests", run: rust_tests::unit },
+        ],
+        beside: &[Stage { name: "demo-lab", about: "build of the demo's lab", run: demo_lab }],
+    },
+    Group {
+        stages: &[Stage {
+            name: "pages",
+            about: "each page of that lab in Chromium",
+            run: |p| on_linux(processes::pages, p),
+        }],
+        beside: &[],
+    },
 ];
 
-/// The number of seeds in which the simulator has to detect an injected bug. It usually needs fewer than 100.
-const BUG_SEEDS: u64 = 2_000;
+/// What `--all` adds.
+const SECOND_TIER: &[Group<'_>] = &[
+    Group {
+        stages: &[
+            Stage {
+                name: "doc",
+                about: "examples in the API documentation, and example programs",
+                run: rust_tests::doc,
+            },
+            Stage { name: "slow", about: "the slow Rust tests", run: rust_tests::slow },
+        ],
+        beside: &[Stage { name: "lab", about: "build and size of the lab as it is delivered", run: lab }],
+    },
+    Group {
+        stages: &[Stage { name: "program", about: "build of the program with that lab", run: program_with_lab }],
+        beside: &[],
+    },
+    Group { stages: PROCESSES, beside: LINTS },
+    Group {
+        stages: &[
+            Stage {
+                name: "kazoo-alone",
+                about: "the tests with kazoo that need an idle machine",
+                run: |p| on_linux(processes::kazoo_alone, p),
+            },
+            Stage {
+                name: "browser-live",
+                about: "Live with real servers, in Chromium",
+                run: |p| on_linux(processes::browser_live, p),
+            },
+        ],
+        beside: &[],
+    },
+];
 
-/// The bugs that `zebu sim --break` can inject.
-const BUGS: [&str; 3] = ["commit-without-quorum", "ack-before-sync", "ignore-epoch"];
+/// These often wait for a timeout.
+const PROCESSES: &[Stage] = &[
+    Stage { name: "package", about: "archive and Debian package", run: |p| on_linux(package::test, p) },
+    Stage { name: "alerts", about: "alert rules and dashboard queries", run: |p| on_linux(processes::alerts, p) },
+    Stage {
+        name: "kazoo",
+        about: "the other tests of server processes with kazoo",
+        run: |p| on_linux(processes::kazoo, p),
+    },
+    Stage {
+        name: "examples",
+        about: "the manual's examples for pytest and JUnit",
+        run: |p| on_linux(processes::examples, p),
+    },
+    Stage { name: "cli_mt", about: "shell of Apache's C client", run: |p| on_linux(compat::quick_shells, p) },
+    Stage {
+        name: "browser",
+        about: "the other tests of the lab in Chromium",
+        run: |p| on_linux(processes::browser, p),
+    },
+];
 
-/// The stages that only read files. They run beside [`TESTS`], the fastest first.
+/// These only need processor time.
 const LINTS: &[Stage] = &[
-    FORMAT,
-    REFERENCES,
-    LAYERS,
     Stage { name: "scripts", about: "lints of Python and JavaScript files", run: |p| on_linux(lint::scripts, p) },
     Stage { name: "types", about: "types of Python and JavaScript files", run: |p| on_linux(lint::types, p) },
     Stage {
@@ -59,48 +137,7 @@ const LINTS: &[Stage] = &[
     Stage { name: "clippy-wasm", about: "lints of core and lab, compiled for the browser", run: lint::clippy_wasm },
     Stage { name: "rustdoc", about: "build of the API documentation", run: lint::rustdoc },
     Stage { name: "no-std", about: "build of the core without an operating system", run: lint::no_std },
-    Stage { name: "fuzz", about: "build of the fuzz targets", run: |p| on_linux(lint::fuzz, p) },
-    Stage {
-        name: "platforms",
-        about: "lints of the programs for macOS and Windows",
-        run: |p| on_linux(lint::platforms, p),
-    },
-];
-
-const FORMAT: Stage = Stage { name: "fmt", about: "formatting of Rust code", run: lint::fmt };
-const REFERENCES: Stage =
-    Stage { name: "references", about: "links in documents, and references to files", run: lint::references };
-const LAYERS: Stage =
-    Stage { name: "layers", about: "order of modules and crates; no import cycle", run: layers::check };
-
-/// The stages that build Zebu and run it, in this order.
-const TESTS: &[Stage] = &[
-    Stage { name: "lab", about: "build and size of the lab", run: lab },
-    Stage { name: "build", about: "build of the program and of all tests", run: build },
-    Stage { name: "unit", about: "unit, scenario and property tests", run: unit },
-    Stage { name: "doc", about: "examples in the API documentation, and example programs", run: doc },
-    Stage { name: "sim", about: "simulations with random faults; detection of injected bugs", run: sim },
-    Stage { name: "package", about: "archive and Debian package", run: |p| on_linux(package::test, p) },
-    Stage { name: "alerts", about: "alert rules and dashboard queries", run: |p| on_linux(alerts, p) },
-    Stage {
-        name: "kazoo",
-        about: "server processes, tested with the Python client kazoo",
-        run: |p| on_linux(processes::kazoo, p),
-    },
-    Stage {
-        name: "examples",
-        about: "the manual's examples for pytest and JUnit",
-        run: |p| on_linux(processes::examples, p),
-    },
-    Stage {
-        name: "faults",
-        about: "server processes with a minute of random faults",
-        run: |p| on_linux(compat::quick_faults, p),
-    },
-    Stage { name: "clients", about: "client libraries for Node and Rust", run: |p| on_linux(compat::quick_clients, p) },
-    Stage { name: "cli_mt", about: "shell of Apache's C client", run: |p| on_linux(compat::quick_shells, p) },
-    Stage { name: "kazoo-own", about: "part of kazoo's own test suite", run: |p| on_linux(compat::quick_kazoo, p) },
-    Stage { name: "browser", about: "the lab in Chromium", run: |p| on_linux(processes::browser, p) },
+    Stage { name: "sim", about: "further simulations with random faults", run: sim::further_seeds },
 ];
 
 /// The stages of `--quick`.
@@ -118,12 +155,18 @@ const QUICK: &[Stage] = &[
 pub struct Args {
     #[command(flatten)]
     stages: stage::Args,
+    /// Also run the lints and the slow tests.
+    #[arg(long, group = "tier")]
+    all: bool,
+    /// Run only what --all adds.
+    #[arg(long, group = "tier")]
+    rest: bool,
+    /// Only lint and test the parts with uncommitted changes, or else those of the last commit. No browser is started.
+    #[arg(long, group = "tier")]
+    quick: bool,
     /// Fail a stage that needs Linux or a missing system package, instead of skipping it.
     #[arg(long)]
     no_skip: bool,
-    /// Only lint and test the parts with uncommitted changes, or else those of the last commit. No browser is started.
-    #[arg(long)]
-    quick: bool,
 }
 
 /// Runs the selected stages.
@@ -131,12 +174,18 @@ pub struct Args {
 /// # Errors
 /// `--only` names an unknown stage.
 pub fn run(args: &Args) -> Result<ExitCode> {
-    let plan = if args.quick {
-        Plan { command: "test --quick", stages: QUICK, beside: &[], may_skip: !args.no_skip }
+    let groups = if args.quick {
+        vec![Group { stages: QUICK, beside: &[] }]
+    } else if args.rest {
+        SECOND_TIER.to_vec()
+    } else if args.all || args.stages.names_stages() {
+        [FIRST_TIER, SECOND_TIER].concat()
     } else {
-        Plan { command: "test", stages: TESTS, beside: LINTS, may_skip: !args.no_skip }
+        FIRST_TIER.to_vec()
     };
-    plan.run(&args.stages)
+
+    let command = if args.quick { "test --quick" } else { "test" };
+    Plan { command, groups: &groups, may_skip: !args.no_skip }.run(&args.stages)
 }
 
 fn on_linux(stage: fn(&ProgressLine) -> Result<Outcome>, progress: &ProgressLine) -> Result<Outcome> {
@@ -144,84 +193,19 @@ fn on_linux(stage: fn(&ProgressLine) -> Result<Outcome>, progress: &ProgressLine
     stage(progress)
 }
 
+fn demo_lab(progress: &ProgressLine) -> Result<Outcome> {
+    program::demo_lab(progress)?;
+    Ok(Outcome::passed())
+}
+
 fn lab(progress: &ProgressLine) -> Result<Outcome> {
-    let bytes = checked::lab_bytes(progress)?;
+    let bytes = program::lab_bytes(progress)?;
     let small = bytes <= LAB_BYTES;
     let output = format!("the first picture needs {bytes} bytes with Brotli; the limit is {LAB_BYTES}");
     Ok(Outcome { count: Count::check(true) + Count::check(small), output })
 }
 
-/// Other stages would build the same. But one command uses the cores better, and this way its time is shown.
-fn build(progress: &ProgressLine) -> Result<Outcome> {
-    checked::lab_bytes(progress)?;
-    let mut command = cargo_for_tests(&["build", "--bins", "--tests", "--examples"]);
-    Ok(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?))
-}
-
-fn unit(progress: &ProgressLine) -> Result<Outcome> {
-    rust_tests(&NATIVE_CRATES, &[], progress)
-}
-
-/// Runs the tests of some packages, except those whose names contain one of `skipped`.
-fn rust_tests(packages: &[&str], skipped: &[&str], progress: &ProgressLine) -> Result<Outcome> {
-    let has_nextest = cargo().args(["nextest", "--version"]).output().is_ok_and(|output| output.status.success());
-    let (runner, read): (&[&str], fn(&str) -> Count) = if has_nextest {
-        (&["nextest", "run", "--status-level", "fail", "--cargo-profile", PROFILE], count::nextest)
-    } else {
-        (&["test", "--tests", "--profile", PROFILE], count::cargo_test)
-    };
-
-    let mut command = cargo();
-    command.args(runner).args(packages).args(["--no-fail-fast", "--"]);
-    command.args(skipped.iter().flat_map(|name| ["--skip", name]));
-    Ok(Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, read))
-}
-
-/// Runs the examples in the documentation, and the example programs.
-fn doc(progress: &ProgressLine) -> Result<Outcome> {
-    let finished = run::capture(&mut cargo_for_tests(&["test", "--doc", "--no-fail-fast"]), progress, COMMAND_TIMEOUT)?;
-    let mut outcome = Outcome::counted(finished, count::cargo_test);
-
-    for example in EXAMPLES {
-        let mut command = Command::new(checked::build(&format!("examples/{example}"), progress)?);
-        outcome.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
-    }
-    Ok(outcome)
-}
-
-fn alerts(progress: &ProgressLine) -> Result<Outcome> {
-    let mut command = Command::new(setup::python(progress)?);
-    command.current_dir(root().join("native/tests/alerts")).args(["-B", "-m", "unittest", "--verbose"]);
-    command.env("PROMTOOL", setup::promtool(progress)?);
-    Ok(Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::unittest))
-}
-
-fn sim(progress: &ProgressLine) -> Result<Outcome> {
-    let zebu = program(progress)?;
-    let seeds = match std::env::var("ZEBU_SIM_SEEDS") {
-        Ok(text) => text.parse().context("ZEBU_SIM_SEEDS must be a number")?,
-        Err(_) => SIM_SEEDS,
-    };
-    let simulate = |seeds: u64, options: &[&str]| {
-        progress.show(&format!("{seeds} seeds {}", options.join(" ")));
-        let mut command = Command::new(&zebu);
-        command.current_dir(root()).args(["sim", "--seeds", &seeds.to_string()]).args(options);
-        run::capture(&mut command, progress, COMMAND_TIMEOUT)
-    };
-
-    let mut all = Outcome { count: Count::default(), output: String::new() };
-    for options in SIM_MODES {
-        all.add(Outcome::check(simulate(seeds.div_ceil(SIM_MODES.len() as u64), options)?));
-    }
-
-    for bug in BUGS {
-        // This tests the simulator's checks: they must detect a known bug.
-        let run = simulate(BUG_SEEDS, &["--break", bug])?;
-        let found = !run.status.success() && run.output.contains("breaks a rule");
-        all.count = all.count + Count::check(found);
-        if !found {
-            all.output.push_str(&format!("\nthe simulator doesn't detect the injected bug {bug}:\n{}", run.output));
-        }
-    }
-    Ok(all)
+fn program_with_lab(progress: &ProgressLine) -> Result<Outcome> {
+    program::with_lab(progress)?;
+    Ok(Outcome::passed())
 }

@@ -10,43 +10,105 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 
 use super::COMMAND_TIMEOUT;
-use crate::checked::{self, program};
 use crate::compat::{clear, test_dir, zebu_or};
 use crate::count::{self, Count};
 use crate::progress::ProgressLine;
-use crate::stage::{self, Outcome};
+use crate::stage::Outcome;
 use crate::workspace::{root, target, walk};
-use crate::{run, setup};
+use crate::{program, run, setup};
 
 /// The most files that run at the same time. Each may need a gigabyte of memory.
 const MAX_WORKERS: usize = 4;
 
-const KAZOO_DIR: &str = "native/tests/kazoo";
+/// A folder with files of tests. Those that no list names run in the second tier, side by side.
+struct Suite {
+    folder: &'static str,
+    is_test: fn(&str) -> bool,
+    first_tier: &'static [&'static str],
+    /// These need an idle machine.
+    alone: &'static [&'static str],
+}
 
-/// These files run alone. They rely on timeouts of a few seconds or less, or on what a server does in a given time.
-const KAZOO_ALONE: [&str; 4] = ["test_nodes.py", "test_secure_peers.py", "test_sessions.py", "test_slow_disks.py"];
+const KAZOO: Suite = Suite {
+    folder: "native/tests/kazoo",
+    is_test: |name| name.starts_with("test_") && name.ends_with(".py"),
+    first_tier: &["test_cli.py", "test_kill.py", "test_restart.py", "test_watches.py"],
+    // They rely on timeouts of a few seconds or less, or on what a server does in a given time.
+    alone: &["test_nodes.py", "test_secure_peers.py", "test_sessions.py", "test_slow_disks.py"],
+};
 
-/// These files run alone, because their pages have to keep up with real servers.
-const BROWSER_ALONE: [&str; 2] = ["live.test.mjs", "live-truth.test.mjs"];
+const BROWSER: Suite = Suite {
+    folder: "web/tests",
+    is_test: |name| name.ends_with(".test.mjs"),
+    first_tier: &["lab.test.mjs", "pages.test.mjs", "proof.test.mjs"],
+    // Their pages have to keep up with real servers.
+    alone: &["live.test.mjs", "live-truth.test.mjs"],
+};
 
 /// The time limit of one file of browser tests. Node then names the file, and continues with the next one.
 const BROWSER_FILE_TIMEOUT: Duration = Duration::from_secs(1200);
 
-fn cores() -> usize {
-    thread::available_parallelism().map_or(1, NonZero::get)
+/// Files of tests, and how many of them run at the same time.
+struct Batch {
+    files: Vec<String>,
+    workers: usize,
+}
+
+impl Suite {
+    fn first_tier(&self) -> Batch {
+        self.batch(self.first_tier, workers())
+    }
+
+    fn alone(&self) -> Batch {
+        self.batch(self.alone, 1)
+    }
+
+    fn others(&self) -> Result<Batch> {
+        let names = walk(&root().join(self.folder))?;
+        let is_other =
+            |name: &&str| (self.is_test)(name) && !self.first_tier.contains(name) && !self.alone.contains(name);
+        let others: Vec<_> = names.iter().map(String::as_str).filter(is_other).collect();
+        Ok(self.batch(&others, workers()))
+    }
+
+    fn batch(&self, names: &[&str], workers: usize) -> Batch {
+        Batch { files: names.iter().map(|name| format!("{}/{name}", self.folder)).collect(), workers }
+    }
+}
+
+/// These tests often wait, so there are more workers than cores.
+fn workers() -> usize {
+    MAX_WORKERS.min(thread::available_parallelism().map_or(1, NonZero::get) + 1)
+}
+
+/// Other stages would install the same. This way the downloads overlap with the build.
+pub(super) fn tools(progress: &ProgressLine) -> Result<Outcome> {
+    setup::python(progress)?;
+    setup::node_tools(progress)?;
+    setup::chromium(progress)?;
+    Ok(Outcome::passed())
+}
+
+pub(super) fn servers(progress: &ProgressLine) -> Result<Outcome> {
+    with_kazoo("servers", KAZOO.first_tier(), &zebu_or(program::for_tests, progress)?, progress)
 }
 
 pub(super) fn kazoo(progress: &ProgressLine) -> Result<Outcome> {
-    let (python, zebu, dir) = (setup::python(progress)?, zebu_or(program, progress)?, test_dir("kazoo")?);
-    let is_test = |name: &str| name.starts_with("test_") && name.ends_with(".py");
+    with_kazoo("kazoo", KAZOO.others()?, &zebu_or(program::with_lab, progress)?, progress)
+}
 
-    let mut outcome = in_two_turns("kazoo", KAZOO_DIR, is_test, &KAZOO_ALONE, progress, |workers, report| {
-        let mut command = Command::new(&python);
-        command.args(["-B", "-m", "pytest", "-p", "no:cacheprovider", "--verbose", "--tb=short", "-W", "ignore"]);
-        command.args(["--dist", "loadfile", "-n", &workers.to_string(), "--junit-xml"]).arg(report);
-        command.env("ZEBU", &zebu).env("ZEBU_TEST_DIR", &dir);
-        command
-    })?;
+pub(super) fn kazoo_alone(progress: &ProgressLine) -> Result<Outcome> {
+    with_kazoo("kazoo-alone", KAZOO.alone(), &zebu_or(program::with_lab, progress)?, progress)
+}
+
+fn with_kazoo(stage: &str, batch: Batch, zebu: &Path, progress: &ProgressLine) -> Result<Outcome> {
+    let mut command = Command::new(setup::python(progress)?);
+    let (dir, report) = (test_dir(stage)?, new_report(stage)?);
+    command.args(["-B", "-m", "pytest", "-p", "no:cacheprovider", "--verbose", "--tb=short", "-W", "ignore"]);
+    command.args(["--dist", "loadfile", "-n", &batch.workers.to_string(), "--junit-xml"]).arg(&report);
+    command.args(batch.files).env("ZEBU", zebu).env("ZEBU_TEST_DIR", &dir);
+
+    let mut outcome = run_and_count(&mut command, &report, progress)?;
     clear(&dir, &mut outcome)?;
     Ok(outcome)
 }
@@ -57,54 +119,49 @@ pub(super) fn examples(progress: &ProgressLine) -> Result<Outcome> {
 
     let mut command = Command::new(python);
     command.args(["-B", "-m", "pytest", "-p", "no:cacheprovider", "native/tests/examples", "--junit-xml"]).arg(&report);
-    command.env("ZEBU", zebu_or(program, progress)?).env("JUNIT_CLASS_PATH", class_path);
+    command.env("ZEBU", zebu_or(program::with_lab, progress)?).env("JUNIT_CLASS_PATH", class_path);
     run_and_count(&mut command, &report, progress)
 }
 
-pub(super) fn browser(progress: &ProgressLine) -> Result<Outcome> {
-    let (chromium, tools, python) =
-        (setup::chromium(progress)?, setup::node_tools(progress)?, setup::python(progress)?);
-    checked::lab_bytes(progress)?;
-    let (zebu, dir) = (zebu_or(program, progress)?, test_dir("browser")?);
-    let is_test = |name: &str| name.ends_with(".test.mjs");
-
-    let mut outcome = in_two_turns("browser", "web/tests", is_test, &BROWSER_ALONE, progress, |workers, report| {
-        let mut command = Command::new("node");
-        command.args(["--test", "--test-reporter=spec", "--test-reporter-destination=stdout"]);
-        command.args(["--test-reporter=junit", "--test-reporter-destination"]).arg(report);
-        command.arg(format!("--test-concurrency={workers}"));
-        command.arg(format!("--test-timeout={}", BROWSER_FILE_TIMEOUT.as_millis()));
-        command.env("ZEBU_CHROMIUM", &chromium).env("ZEBU_NODE_TOOLS", &tools);
-        command.env("ZEBU", &zebu).env("ZEBU_TEST_DIR", &dir).env("ZEBU_PYTHON", &python);
-        command
-    })?;
-    clear(&dir, &mut outcome)?;
-    Ok(outcome)
+pub(super) fn alerts(progress: &ProgressLine) -> Result<Outcome> {
+    let mut command = Command::new(setup::python(progress)?);
+    command.current_dir(root().join("native/tests/alerts")).args(["-B", "-m", "unittest", "--verbose"]);
+    command.env("PROMTOOL", setup::promtool(progress)?);
+    Ok(Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::unittest))
 }
 
-/// Runs most test files of a folder side by side, and then the rest `alone`. `runner` makes the command for a number of
-/// workers. It must write a JUnit report to the given path.
-fn in_two_turns(
-    stage: &str,
-    folder: &str,
-    is_test: fn(&str) -> bool,
-    alone: &[&str],
-    progress: &ProgressLine,
-    runner: impl Fn(usize, &Path) -> Command,
-) -> Result<Outcome> {
-    let run = |name: &str, files: Vec<String>, workers| -> Result<Outcome> {
-        let report = new_report(name)?;
-        let mut command = runner(workers, &report);
-        run_and_count(command.args(files.iter().map(|file| format!("{folder}/{file}"))), &report, progress)
-    };
+pub(super) fn pages(progress: &ProgressLine) -> Result<Outcome> {
+    let (zebu, lab) = (zebu_or(program::for_tests, progress)?, program::demo_lab(progress)?);
+    in_browser("pages", BROWSER.first_tier(), &zebu, &lab, progress)
+}
 
-    let files = walk(&root().join(folder))?.into_iter().filter(|name| is_test(name));
-    let (alone, together) = files.partition(|name| alone.contains(&name.as_str()));
-    // These tests often wait, so there are more workers than cores.
-    let mut outcome = run(stage, together, MAX_WORKERS.min(cores() + 1))?;
+pub(super) fn browser(progress: &ProgressLine) -> Result<Outcome> {
+    with_delivered_lab("browser", BROWSER.others()?, progress)
+}
 
-    let _machine = stage::alone();
-    outcome.add(run(&format!("{stage}-alone"), alone, 1)?);
+pub(super) fn browser_live(progress: &ProgressLine) -> Result<Outcome> {
+    with_delivered_lab("browser-live", BROWSER.alone(), progress)
+}
+
+fn with_delivered_lab(stage: &str, batch: Batch, progress: &ProgressLine) -> Result<Outcome> {
+    program::lab_bytes(progress)?;
+    in_browser(stage, batch, &zebu_or(program::with_lab, progress)?, &root().join("dist"), progress)
+}
+
+fn in_browser(stage: &str, batch: Batch, zebu: &Path, lab: &Path, progress: &ProgressLine) -> Result<Outcome> {
+    let mut command = Command::new("node");
+    command.env("ZEBU_CHROMIUM", setup::chromium(progress)?).env("ZEBU_NODE_TOOLS", setup::node_tools(progress)?);
+    command.env("ZEBU_PYTHON", setup::python(progress)?).env("ZEBU", zebu).env("ZEBU_DIST", lab);
+
+    let (dir, report) = (test_dir(stage)?, new_report(stage)?);
+    command.args(["--test", "--test-reporter=spec", "--test-reporter-destination=stdout"]);
+    command.args(["--test-reporter=junit", "--test-reporter-destination"]).arg(&report);
+    command.arg(format!("--test-concurrency={}", batch.workers));
+    command.arg(format!("--test-timeout={}", BROWSER_FILE_TIMEOUT.as_millis()));
+    command.args(batch.files).env("ZEBU_TEST_DIR", &dir);
+
+    let mut outcome = run_and_count(&mut command, &report, progress)?;
+    clear(&dir, &mut outcome)?;
     Ok(outcome)
 }
 

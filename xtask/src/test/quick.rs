@@ -2,11 +2,11 @@
 
 use anyhow::Result;
 
-use super::{COMMAND_TIMEOUT, rust_tests};
+use super::COMMAND_TIMEOUT;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::{cargo, changed_files};
-use crate::{lint, run};
+use crate::{lint, run, rust_tests};
 
 /// Crates that are tested together. So their libraries always have the same features, and are compiled only once.
 struct Part {
@@ -29,16 +29,7 @@ const CORE: Part = Part {
 };
 const LAB: Part = Part { folders: &["web/", "static/"], packages: &["-pzebu-lab-model"] };
 const SERVER: Part = Part { folders: &["native/"], packages: &["-pzebu", "-pzebu-commands", "-pzebu-server"] };
-const XTASK: Part = Part { folders: &["xtask/"], packages: &["-pxtask"] };
-
-/// Parts of the names of tests that take ten seconds or more.
-const SLOW: [&str; 5] = [
-    "bench::",
-    "elections::",
-    "exhaustive::",
-    "no_lesson_stalls_with_other_seeds",
-    "a_bounded_memory_tells_until_when",
-];
+const XTASK: Part = Part { folders: &["xtask/"], packages: &["-pxtask", "-pxtask-lab", "-pxtask-launcher"] };
 
 impl Part {
     fn has_any_of(&self, files: &[String]) -> bool {
@@ -74,7 +65,7 @@ pub(super) fn clippy(progress: &ProgressLine) -> Result<Outcome> {
 pub(super) fn unit(progress: &ProgressLine) -> Result<Outcome> {
     let mut outcome = Outcome::default();
     for part in parts_with(&changed_files()?) {
-        outcome.add(rust_tests(part.packages, &SLOW, progress)?);
+        outcome.add(rust_tests::without_slow(cargo(), part.packages, progress)?);
     }
     Ok(outcome)
 }

@@ -62,13 +62,9 @@ const NOT_BUILT: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\
     <p>This <code>zebu</code> was compiled without the lab. To include the lab, run <code>cargo xtask demo</code>, or \
     run <code>cargo xtask lab</code> and then compile Zebu again.</p></html>";
 
-/// The page that is shown while `cargo xtask demo` builds the lab.
-const IN_PROGRESS: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Zebu</title>\
-    <meta name=\"viewport\" content=\"width=device-width\"><meta name=\"color-scheme\" content=\"light dark\">\
-    <body style=\"font: 1.25rem/1.5 system-ui; max-width: 36em; margin: 20vh auto; padding: 1em\">\
-    <p>The servers run, and the lab is being built. It opens here when it is ready. The terminal shows the progress.</p>\
-    <p lang=\"zh-CN\">服务器已在运行，实验室正在构建，完成后会在这里打开。终端里可以看到进度。</p>\
-    <script>setTimeout(() => location.reload(), 2000)</script></html>";
+/// The page that is shown if the lab was removed from its folder.
+const REMOVED: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Zebu</title>\
+    <p>The lab's folder no longer has its files. Build the lab again, and reload this page.</p></html>";
 
 /// The routes of the lab. Every path without a file extension shows the main page, so that links into the lab work.
 pub fn router(files: LabFiles) -> Router {
@@ -88,7 +84,7 @@ fn respond(files: &LabFiles, path: &str, headers: &HeaderMap) -> Response<Body> 
     match (files.get(PAGE), files) {
         (Some(file), _) => deep_link(&file),
         (None, LabFiles::Embedded(_)) => text(StatusCode::NOT_FOUND, NOT_BUILT),
-        (None, LabFiles::Folder(_)) => text(StatusCode::SERVICE_UNAVAILABLE, IN_PROGRESS),
+        (None, LabFiles::Folder(_)) => text(StatusCode::SERVICE_UNAVAILABLE, REMOVED),
     }
 }
 

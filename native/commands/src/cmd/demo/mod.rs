@@ -58,9 +58,6 @@ pub struct Args {
     /// Serve the web lab from this directory instead of the built-in copy.
     #[arg(long, value_name = "DIR")]
     lab: Option<PathBuf>,
-    /// Used by `cargo xtask demo`: the directory into which the lab is being built.
-    #[arg(long, hide = true, conflicts_with = "lab")]
-    lab_in_progress: Option<PathBuf>,
 }
 
 /// Runs the demo. An error before the servers run is one line on standard error and a failing exit code.
@@ -101,8 +98,7 @@ struct Demo {
 /// Checks everything that can be checked, then starts the lab and the servers.
 async fn start(args: Args, lab: EmbeddedLab) -> Result<Demo, String> {
     let firsts = FirstPorts { quorum: args.quorum_port, election: args.election_port, admin: args.admin_port };
-    let files =
-        args.lab_in_progress.map_or_else(|| LabFiles::choose(args.lab, lab), |dir| Ok(LabFiles::Folder(dir)))?;
+    let files = LabFiles::choose(args.lab, lab)?;
     let plan = Plan::new(&args.data, args.http, args.client_ports, firsts)?;
     plan.check_ports()?;
     plan.write()?;

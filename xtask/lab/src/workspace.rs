@@ -10,7 +10,7 @@ pub const NATIVE_CRATES: [&str; 3] = ["--workspace", "--exclude=zebu-web", "--ex
 
 /// The top folder of the workspace, whatever the current folder is.
 pub fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap_or(Path::new("."))
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap_or(Path::new("."))
 }
 
 /// The workspace's target folder.
@@ -26,13 +26,31 @@ pub fn cargo() -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or("cargo".into()));
     // Cargo's configuration may name another folder.
     command.current_dir(root()).env("CARGO_TARGET_DIR", target());
+
+    // `cargo run` has set these for this program. Some build scripts watch them, and would run again after a plain `cargo`.
+    for (name, _) in std::env::vars_os() {
+        if name.to_str().is_some_and(|name| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_")) {
+            command.env_remove(name);
+        }
+    }
     command
 }
 
-/// A cargo command for a build that people wait for. Incremental compilation makes the first build of a crate much slower.
+/// A cargo command for a build that people wait for. Incremental compilation makes the first build of a crate much slower,
+/// so it is only used on request.
 pub fn quick_cargo() -> Command {
     let mut command = cargo();
-    command.env("CARGO_INCREMENTAL", "0");
+    if std::env::var_os("CARGO_INCREMENTAL").is_none() {
+        command.env("CARGO_INCREMENTAL", "0");
+    }
+    command
+}
+
+/// A cargo command that builds one program of the demo. It shares its macros with the other builds.
+pub fn demo_build(program: &str) -> Command {
+    let mut command = quick_cargo();
+    command.args(["build", "--package", program, "--package", env!("CARGO_PKG_NAME"), "--bin", program]);
+    command.args(["--config=profile.dev.debug-assertions=false", "--config=profile.dev.overflow-checks=false"]);
     command
 }
 

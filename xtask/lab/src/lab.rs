@@ -4,7 +4,6 @@
 //! the one in `Cargo.lock`. The names of the program and the style sheet contain a hash of their content, so browsers
 //! can cache them forever. For web servers that don't compress, each file also exists as `.br` and `.gz`.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::fs;
 use std::io::Write;
@@ -18,16 +17,16 @@ use flate2::write::GzEncoder;
 use sha2::{Digest, Sha256};
 use wasm_bindgen_cli_support::Bindgen;
 
-use crate::page::{Asset, Files, Page, base_name};
+pub use crate::page::Files;
+use crate::page::{Asset, Page, base_name};
 use crate::progress::ProgressLine;
 use crate::run::Running;
 use crate::single_file::{self, Code};
-use crate::workspace::{self, quick_cargo, read_text, root, target, walk};
-use crate::{run, setup};
+use crate::workspace::{self, demo_build, quick_cargo, read_text, root, target, walk};
+use crate::{run, toolchain};
 
 const TARGET: &str = "wasm32-unknown-unknown";
 const PROFILE: &str = "web";
-const QUICK_PROFILE: &str = "web-demo";
 const CODE_FILE: &str = "app_bg.wasm";
 const PROGRAM: &str = "zebu-web";
 const COMPRESSOR: &str = "xtask-brotli";
@@ -96,20 +95,34 @@ pub fn quick_dir() -> PathBuf {
     target().join("demo-lab")
 }
 
-/// Builds a larger lab in half the time, without compressed files. Shows the progress.
+/// The same lab as one file.
+pub fn quick_file() -> PathBuf {
+    target().join("demo-lab.html")
+}
+
+/// Builds a larger lab in half the time, without compressed files, into [`quick_dir`]. Returns its files.
 ///
 /// # Errors
 /// As [`build`].
-pub fn build_quickly(progress: ProgressLine) -> Result<()> {
+pub fn build_quickly(progress: &ProgressLine) -> Result<Files> {
     let page = page()?;
-    let wasm = compile(QUICK_PROFILE, &progress)?;
+    let wasm = compile(demo_build(PROGRAM), "debug", progress)?;
     let parts = Parts::read(&wasm, &page)?;
-    publish(&quick_dir(), &parts.folder()?)?;
 
-    let single_file = target().join("demo-lab.html");
-    write(&single_file, parts.single_file(&Code::Plain(&parts.code))?.as_bytes())?;
-    progress.finish(&format!("ready; also as one file, {}", single_file.display()));
-    Ok(())
+    let files = parts.folder()?;
+    publish(&quick_dir(), &files)?;
+    write(&quick_file(), parts.single_file(&Code::Plain(&parts.code))?.as_bytes())?;
+    Ok(files)
+}
+
+/// Builds the lab that an installed program contains. It does without Brotli, which would add a minute to the installation.
+///
+/// # Errors
+/// As [`build`].
+pub fn build_for_program(dir: &Path) -> Result<()> {
+    let page = page()?;
+    let wasm = compile_for_delivery(&ProgressLine::hidden())?;
+    publish(dir, &with_gzip(Parts::read(&wasm, &page)?.folder()?)?)
 }
 
 /// Builds the lab into `dist/` as [`build`] does, but uses the caller's progress line.
@@ -123,12 +136,12 @@ pub fn build_with(progress: &ProgressLine) -> Result<Lab> {
 fn build_in(dir: &Path, progress: &ProgressLine) -> Result<Lab> {
     let page = page()?;
     let compressor = Running::start(quick_cargo().args(["build", "--package", COMPRESSOR]))?;
-    let wasm = compile(PROFILE, progress)?;
+    let wasm = compile_for_delivery(progress)?;
     let parts = Parts::read(&wasm, &page)?;
     compressor.require_success(progress, COMMAND_TIMEOUT)?;
 
     progress.show("compressing");
-    let (files, sizes) = compress(parts.folder()?, |name, bytes| brotli(name, bytes, dir, progress))?;
+    let (files, sizes) = with_brotli(with_gzip(parts.folder()?)?, |name, bytes| brotli(name, bytes, dir, progress))?;
     let code = files.get(&format!("{}.gz", parts.code_name())).context("the lab has no compressed program")?;
     let single_file = dir.parent().unwrap_or(dir).join(SINGLE_FILE);
     let html = parts.single_file(&Code::Gzip(code))?;
@@ -137,15 +150,20 @@ fn build_in(dir: &Path, progress: &ProgressLine) -> Result<Lab> {
     Ok(Lab { dir: dir.to_owned(), sizes, single_file, single_file_bytes: html.len() })
 }
 
-/// Compiles the program and returns the path of the file.
-fn compile(profile: &str, progress: &ProgressLine) -> Result<PathBuf> {
-    setup::rust_target(TARGET, progress)?;
+fn compile_for_delivery(progress: &ProgressLine) -> Result<PathBuf> {
     let mut build = quick_cargo();
-    build.args(["build", "--package", PROGRAM, "--profile", profile, "--target", TARGET]);
-    build.env("ZEBU_LESSONS", "separate");
+    build.args(["build", "--package", PROGRAM, "--profile", PROFILE]);
+    compile(build, PROFILE, progress)
+}
+
+/// Compiles the program and returns the path of the file. `folder` is that of the command's profile.
+fn compile(mut build: Command, folder: &str, progress: &ProgressLine) -> Result<PathBuf> {
+    toolchain::rust_target(TARGET, progress)?;
+    build.args(["--target", TARGET]).env("ZEBU_LESSONS", "separate");
     run::require_success(run::with_progress_bar(&mut build), progress, COMMAND_TIMEOUT)?;
+
     progress.show("combining program and page");
-    Ok(target().join(TARGET).join(profile).join(PROGRAM).with_extension("wasm"))
+    Ok(target().join(TARGET).join(folder).join(PROGRAM).with_extension("wasm"))
 }
 
 /// Everything that the page consists of.
@@ -303,22 +321,35 @@ fn write(path: &Path, bytes: &[u8]) -> Result<()> {
     fs::write(path, bytes).with_context(|| format!("can't write {}", path.display()))
 }
 
-/// Adds the compressed versions of each file.
-fn compress(plain: Files, brotli: impl Fn(&str, &[u8]) -> Result<Vec<u8>>) -> Result<(Files, Vec<FileSize>)> {
-    let mut files = BTreeMap::new();
-    let mut sizes = Vec::new();
+/// Adds `NAME.gz` for each file that isn't compressed already.
+fn with_gzip(plain: Files) -> Result<Files> {
+    let mut files = Files::new();
     for (name, bytes) in plain {
-        let mut size = FileSize { name: name.clone(), plain: bytes.len(), gzip: bytes.len(), brotli: bytes.len() };
         if !COMPRESSED.iter().any(|extension| name.rsplit('.').next() == Some(extension)) {
             let mut encoder = GzEncoder::new(Vec::new(), Compression::default());
             encoder.write_all(&bytes)?;
-            let (gzip, brotli) = (encoder.finish()?, brotli(&name, &bytes)?);
-            (size.gzip, size.brotli) = (gzip.len(), brotli.len());
-            files.extend([(format!("{name}.gz"), gzip), (format!("{name}.br"), brotli)]);
+            files.insert(format!("{name}.gz"), encoder.finish()?);
         }
         files.insert(name, bytes);
+    }
+    Ok(files)
+}
+
+/// Adds `NAME.br` beside each `NAME.gz`. Also returns the sizes of each file.
+fn with_brotli(mut files: Files, brotli: impl Fn(&str, &[u8]) -> Result<Vec<u8>>) -> Result<(Files, Vec<FileSize>)> {
+    let (mut added, mut sizes) = (Files::new(), Vec::new());
+    for (name, bytes) in files.iter().filter(|(name, _)| !name.ends_with(".gz")) {
+        let mut size = FileSize { name: name.clone(), plain: bytes.len(), gzip: bytes.len(), brotli: bytes.len() };
+        if let Some(gzip) = files.get(&format!("{name}.gz")) {
+            let brotli = brotli(name, bytes)?;
+            size.gzip = gzip.len();
+            size.brotli = brotli.len();
+            added.insert(format!("{name}.br"), brotli);
+        }
         sizes.push(size);
     }
+
+    files.append(&mut added);
     Ok((files, sizes))
 }
 
@@ -396,8 +427,8 @@ mod tests {
     #[test]
     fn only_uncompressed_files_are_compressed() {
         let text = vec![b'a'; 10_000];
-        let plain = BTreeMap::from([("a.txt".to_owned(), text.clone()), ("a.woff2".to_owned(), text)]);
-        let (files, sizes) = compress(plain, |_, _| Ok(vec![0])).unwrap();
+        let plain = Files::from([("a.txt".to_owned(), text.clone()), ("a.woff2".to_owned(), text)]);
+        let (files, sizes) = with_brotli(with_gzip(plain).unwrap(), |_, _| Ok(vec![0])).unwrap();
         assert_eq!(files.keys().map(String::as_str).collect::<Vec<_>>(), ["a.txt", "a.txt.br", "a.txt.gz", "a.woff2"]);
         assert!(sizes[0].gzip < 100);
         assert_eq!(sizes[1].gzip, 10_000);

@@ -26,9 +26,9 @@ impl ProgressLine {
         progress
     }
 
-    /// Writes a new line every few seconds, so that other processes can write between them.
+    /// Like [`ProgressLine::start`]. Without a terminal, it writes a new line every few seconds.
     pub fn start_logged(name: &str) -> Self {
-        Self { logged: Cell::new(Some(Instant::now())), ..Self::silent(name) }
+        Self { logged: Cell::new(Some(Instant::now())), ..Self::start(name) }
     }
 
     /// A line that shows only its result, because another one is in use.

@@ -58,7 +58,9 @@ fn style(text: &str, files: &Files) -> String {
 fn program(script: &str, code: &Code<'_>, loaded: &Value) -> Result<String> {
     const START: &str = "__wbg_init";
     if !script.contains(&format!("async function {START}(")) {
-        bail!("the script of wasm-bindgen has no function {START}; adapt xtask/src/single_file.rs to the new version");
+        bail!(
+            "the script of wasm-bindgen has no function {START}; adapt xtask/lab/src/single_file.rs to the new version"
+        );
     }
     // In a string of the script, `<\/script` means the same, but doesn't end the element.
     let script = script.replace("</script", "<\\/script");

@@ -1,0 +1,97 @@
+//! The tests that Cargo builds: unit, scenario and property tests, and examples.
+
+use std::process::Command;
+use std::time::Duration;
+
+use anyhow::Result;
+
+use crate::count::{self, Count};
+use crate::program::{self, cargo_for_tests};
+use crate::progress::ProgressLine;
+use crate::run;
+use crate::stage::Outcome;
+use crate::workspace::{NATIVE_CRATES, cargo, quick_cargo};
+
+/// The time limit of a command. Only a command that hangs takes so long.
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(2400);
+
+/// The examples that need no running server.
+const EXAMPLES: [&str; 3] = ["embedded", "leader_failure", "three_servers"];
+
+/// Parts of the names of the tests that belong to the second tier, because they take ten seconds or more.
+const SLOW: [&str; 11] = [
+    "bench::",
+    "elections::",
+    "exhaustive::",
+    "a_bounded_memory_tells_until_when",
+    "a_violation_names_the_rule_and_the_command_it_prints",
+    "every_answer_holds_with_other_seeds",
+    "every_lesson_is_silent_after_a_kill",
+    "every_lesson_keeps_its_run_when_captions_are_added",
+    "every_line_and_finding_has_its_words",
+    "headline_meter_and_cards_agree",
+    "loses_a_write_with_few_faults",
+];
+
+/// The same for the tests of `compat`. They search many runs, and take about a minute or more.
+const SEARCHES: [&str; 4] = [
+    "five_restarted_servers_elect_in_every_two_way_graph",
+    "five_servers_elect_in_one_way_graphs",
+    "no_lesson_stalls_with_other_seeds",
+    "the_real_rules_have_no_counterexample_within_the_small_bounds",
+];
+
+/// Other stages would build the same. This way its time is shown.
+pub fn build(progress: &ProgressLine) -> Result<Outcome> {
+    program::for_tests(progress)?;
+    Ok(Outcome::passed())
+}
+
+pub fn unit(progress: &ProgressLine) -> Result<Outcome> {
+    program::for_tests(progress)?;
+    without_slow(quick_cargo(), &NATIVE_CRATES, progress)
+}
+
+pub fn slow(progress: &ProgressLine) -> Result<Outcome> {
+    program::for_tests(progress)?;
+    run_tests(quick_cargo(), &NATIVE_CRATES, &[&SLOW[..], &skipping(&SEARCHES)].concat(), progress)
+}
+
+pub fn searches(progress: &ProgressLine) -> Result<Outcome> {
+    program::for_tests(progress)?;
+    run_tests(quick_cargo(), &NATIVE_CRATES, &SEARCHES, progress)
+}
+
+/// Runs the first tier's tests of some packages.
+pub fn without_slow(cargo: Command, packages: &[&str], progress: &ProgressLine) -> Result<Outcome> {
+    run_tests(cargo, packages, &[skipping(&SLOW), skipping(&SEARCHES)].concat(), progress)
+}
+
+fn skipping<'a>(names: &[&'a str]) -> Vec<&'a str> {
+    names.iter().flat_map(|name| ["--skip", name]).collect()
+}
+
+fn run_tests(mut command: Command, packages: &[&str], filter: &[&str], progress: &ProgressLine) -> Result<Outcome> {
+    let has_nextest = cargo().args(["nextest", "--version"]).output().is_ok_and(|output| output.status.success());
+    let (runner, read): (&[&str], fn(&str) -> Count) = if has_nextest {
+        (&["nextest", "run", "--status-level", "fail"], count::nextest)
+    } else {
+        (&["test", "--tests"], count::cargo_test)
+    };
+
+    command.args(runner).args(packages).args(["--no-fail-fast", "--"]).args(filter);
+    Ok(Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, read))
+}
+
+/// Runs the examples in the documentation, and the example programs.
+pub fn doc(progress: &ProgressLine) -> Result<Outcome> {
+    program::for_tests(progress)?;
+    let finished = run::capture(&mut cargo_for_tests(&["test", "--doc", "--no-fail-fast"]), progress, COMMAND_TIMEOUT)?;
+    let mut outcome = Outcome::counted(finished, count::cargo_test);
+
+    for example in EXAMPLES {
+        let mut command = Command::new(program::path(&format!("examples/{example}")));
+        outcome.add(Outcome::check(run::capture(&mut command, progress, COMMAND_TIMEOUT)?));
+    }
+    Ok(outcome)
+}
