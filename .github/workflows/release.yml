@@ -45,7 +45,7 @@ jobs:
     env:
       TRIPLE: ${{ matrix.target }}
       RUSTFLAGS: ${{ matrix.flags }}
-      ZEBU: target/${{ matrix.target }}/release/zebu${{ matrix.suffix }}
+      ZEBU: target/${{ matrix.target }}/packaged/zebu${{ matrix.suffix }}
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
@@ -59,13 +59,13 @@ jobs:
         run: sudo apt-get update && sudo apt-get install --yes musl-tools
       - run: rustup toolchain install && rustup target add "$TRIPLE"
       - if: ${{ !matrix.image }}
-        run: cargo build --locked --release -p zebu --target "$TRIPLE"
+        run: cargo build --locked --profile packaged -p zebu --target "$TRIPLE"
       - if: matrix.image
         env:
           IMAGE: ${{ matrix.image }}
         run: >
           docker run --rm --user "$(id -u):$(id -g)" --env HOME --volume "$HOME:$HOME" --workdir "$PWD" "$IMAGE"
-          "$HOME/.cargo/bin/cargo" build --locked --release -p zebu --target "$TRIPLE"
+          "$HOME/.cargo/bin/cargo" build --locked --profile packaged -p zebu --target "$TRIPLE"
       - run: python -m pip install -r native/tests/kazoo/requirements.txt
       - run: python -m unittest discover -v -s native/compat/platforms
       - name: Pack
