@@ -18,7 +18,7 @@ use crate::workspace::{cargo, empty, read_text, root, target};
 use crate::{run, setup};
 
 /// The commit of the last release, unless `ZEBU_RELEASE` names another one.
-const RELEASE: &str = "7ce1780";
+const RELEASE: &str = "80dca49";
 
 /// The crates that `zebu-core` re-exports, those that use the others first.
 const CORE: [&str; 5] = ["zebu_core", "zebu_sim", "zebu_stream", "zebu_client", "zebu_protocol"];
