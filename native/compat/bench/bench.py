@@ -1,6 +1,6 @@
 """Compares Zebu with Apache ZooKeeper. The arguments name the parts to run.
 
-Prints the figures, and saves them with a chart in the folder ZEBU_BENCH_RESULTS. Fails if one misses its target.
+Prints the figures, and saves them with a chart in the folder ZEBU_BENCH_RESULTS.
 """
 
 import os
@@ -18,7 +18,7 @@ from harness import FOLDER, MULTIS, ROUNDS, SECONDS, WARM_UP, ZNODES, bench, com
 from large_tree import catch_up, large_tree
 from results import Figure, save, tables
 
-# For each workload: the name of a figure, its metric in the report, and its target.
+# For each workload: the name of a figure, its metric in the report, and its floor.
 LOAD_FIGURES: dict[str, list[tuple[str, str, float | None]]] = {
     "writes": [("Writes per second", "throughput", 4.5), ("CPU per write (µs)", "server CPU", 1 / 3)],
     "half reads": [("Half reads, half writes per second", "throughput", 6)],
@@ -35,14 +35,14 @@ LOAD_FIGURES: dict[str, list[tuple[str, str, float | None]]] = {
 }
 
 
-def paired(report: dict, name: str, metric: str, target: float | None = None) -> Figure:
+def paired(report: dict, name: str, metric: str, floor: float | None = None) -> Figure:
     ratio = next((entry["median"] for entry in report["ratios"] if entry["name"] == metric), None)
     if ratio is None:
         raise SystemExit(f"can't compare {metric}: it is 0 for Apache. Is {FOLDER} on a real disk?")
 
     better = next(entry["better"] for entry in report["targets"][0]["rounds"][0]["metrics"] if entry["name"] == metric)
     ours, theirs = (median(report, system, metric) for system in ("zebu", "apache"))
-    return Figure(name, ours, theirs, ratio, better == "more", target)
+    return Figure(name, ours, theirs, ratio, better == "more", floor)
 
 
 def load() -> Iterator[Figure]:
@@ -133,18 +133,16 @@ PARTS = {
 }
 
 
-def main() -> int:
+def main() -> None:
     folder, figures = pathlib.Path(os.environ["ZEBU_BENCH_RESULTS"]), []
     for part in sys.argv[1:] or PARTS:
         measured = list(PARTS[part]())
         save(folder, part, measured)
         figures += measured
 
-    failed = sum(figure.misses_target() for figure in figures)
     print(f"\n{tables(figures)}\nThe tables and the chart of all parts are in {folder}.")
-    print(f"{sum(figure.target is not None for figure in figures) - failed} passed, {failed} failed")
-    return 1 if failed else 0
+    print(f"{len(figures)} measured, {sum(figure.misses_floor() for figure in figures)} missed")
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

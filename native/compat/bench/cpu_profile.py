@@ -58,7 +58,7 @@ def main() -> None:
         with running("zebu", size=size) as [ensemble]:
             table = wake_ups(ensemble, WORKLOADS[name])
             print("\nThe threads of all servers together; 100% is one core:", *table, sep="\n")
-    print(f"{len(names)} passed, 0 failed")
+    print(f"{len(names)} measured, 0 missed")
 
 
 if __name__ == "__main__":

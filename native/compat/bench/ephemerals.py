@@ -47,9 +47,9 @@ def slowest_write_ms(port: int) -> float:
 
 
 def ephemerals() -> Iterator[Figure]:
-    for size, servers, target in ((1, "one server", 200), (3, "three servers", None)):
+    for size, servers, floor in ((1, "one server", 200), (3, "three servers", None)):
         with running("zebu", size=size) as [ensemble]:
             ensemble.client().create("/members")
             slowest = statistics.median(slowest_write_ms(ensemble.leader().client_port) for _ in range(ROUNDS))
         name = f"Slowest write while a session with {EPHEMERALS:,} ephemerals ends, {servers} (ms)"
-        yield Figure(name, slowest, target=target)
+        yield Figure(name, slowest, floor=floor)

@@ -128,7 +128,7 @@ def main() -> None:
             lines.append(f"| {workload.name} | {ours:,.0f} | {theirs:,.0f} | {spread} |")
     print(subprocess.run(["etcd", "--version"], capture_output=True, text=True, check=True).stdout.splitlines()[0])
     print("| Per second | Zebu | etcd | Ratio | All rounds |", "|---|---:|---:|---:|---|", *lines, sep="\n")
-    print(f"{len(lines)} passed, 0 failed")
+    print(f"{len(lines)} measured, 0 missed")
 
 
 if __name__ == "__main__":

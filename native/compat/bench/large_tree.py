@@ -48,12 +48,12 @@ def large_tree() -> Iterator[Figure]:
         server = ensemble.leader()
         report = bench("memory", "--znodes", znodes, "--keep", "-s", server.address, "--name", "zebu")
         slowest = median(report, "zebu", "create max")
-        yield Figure(f"Slowest request while growing to {znodes:,} znodes (ms)", slowest, target=100)
-        yield Figure("Peak memory meanwhile (GB)", peak_kib(server) * 1024 / 1e9, target=4)
+        yield Figure(f"Slowest request while growing to {znodes:,} znodes (ms)", slowest, floor=100)
+        yield Figure("Peak memory meanwhile (GB)", peak_kib(server) * 1024 / 1e9, floor=4)
 
         # A new process has no memory left over from earlier snapshots, which would hide what the next one needs.
         server.kill()
-        yield Figure("Start with that tree after `kill -9` (s)", start(server, znodes), target=30)
+        yield Figure("Start with that tree after `kill -9` (s)", start(server, znodes), floor=30)
         usual, known = server.resident_kib(), len(snapshot_seconds(server))
         reset_peak(server)
 
@@ -62,8 +62,8 @@ def large_tree() -> Iterator[Figure]:
             bench(*WRITES, *load, "-s", server.address, show=False)
             return snapshot_seconds(server)[known:]
 
-        yield Figure("Snapshot of that tree (s)", wait_for("a snapshot is written", write, PATIENCE)[0], target=20)
-        yield Figure("Peak memory during the snapshot ÷ usual", peak_kib(server) / usual, target=PEAK_BY_USUAL)
+        yield Figure("Snapshot of that tree (s)", wait_for("a snapshot is written", write, PATIENCE)[0], floor=20)
+        yield Figure("Peak memory during the snapshot ÷ usual", peak_kib(server) / usual, floor=PEAK_BY_USUAL)
 
 
 def catch_up() -> Iterator[Figure]:
@@ -82,4 +82,4 @@ def catch_up() -> Iterator[Figure]:
         yield Figure(f"Start and catch-up of a follower with {ZNODES:,} znodes (s)", start(follower, ZNODES))
         for role, server in (("follower", follower), ("leader", leader)):
             ratio = peak_kib(server) / usual[server]
-            yield Figure(f"Peak memory of the {role} meanwhile ÷ usual", ratio, target=PEAK_BY_USUAL)
+            yield Figure(f"Peak memory of the {role} meanwhile ÷ usual", ratio, floor=PEAK_BY_USUAL)

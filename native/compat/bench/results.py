@@ -6,23 +6,23 @@ from typing import NamedTuple
 
 
 class Figure(NamedTuple):
-    """A row of a table. Its target applies to the ratio, or to Zebu's value if only Zebu was measured."""
+    """A row of a table. Its floor is the worst acceptable ratio, or value if only Zebu was measured."""
 
     name: str
     zebu: float
     apache: float | None = None
     ratio: float | None = None
     more_is_better: bool = False
-    target: float | None = None
+    floor: float | None = None
 
-    def misses_target(self) -> bool:
+    def misses_floor(self) -> bool:
         value = self.zebu if self.ratio is None else self.ratio
-        return self.target is not None and (value < self.target if self.more_is_better else value > self.target)
+        return self.floor is not None and (value < self.floor if self.more_is_better else value > self.floor)
 
     def row(self) -> str:
         values = [rounded(value) for value in (self.zebu, self.apache, self.ratio) if value is not None]
-        target = f"{'≥' if self.more_is_better else '≤'} {rounded(self.target)}" if self.target else ""
-        return f"| {self.name} | {' | '.join(values)} | {target}{', missed' if self.misses_target() else ''} |"
+        floor = f"{'≥' if self.more_is_better else '≤'} {rounded(self.floor)}" if self.floor else ""
+        return f"| {self.name} | {' | '.join(values)} | {floor}{', missed' if self.misses_floor() else ''} |"
 
 
 def rounded(value: float) -> str:
@@ -34,8 +34,8 @@ def tables(figures: list[Figure]) -> str:
     paired = [figure.row() for figure in figures if figure.ratio is not None]
     alone = [figure.row() for figure in figures if figure.ratio is None]
     parts = {
-        "| | Zebu | Apache | Zebu ÷ Apache | Target |\n|---|---:|---:|---:|---|": paired,
-        "| | Zebu | Target |\n|---|---:|---|": alone,
+        "| | Zebu | Apache | Zebu ÷ Apache | Floor |\n|---|---:|---:|---:|---|": paired,
+        "| | Zebu | Floor |\n|---|---:|---|": alone,
     }
     return "\n".join("\n".join([head, *rows, ""]) for head, rows in parts.items() if rows)
 
@@ -73,9 +73,10 @@ def save(folder: pathlib.Path, part: str, figures: list[Figure]) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     store = folder / "figures.json"
     parts = json.loads(store.read_text()) if store.exists() else {}
-    parts[part] = [figure._asdict() for figure in figures]
+    # Programs that read this file may know a floor by its old name.
+    parts[part] = [{**figure._asdict(), "target": figure.floor} for figure in figures]
     store.write_text(json.dumps(parts, indent=2))
 
-    everything = [Figure(**fields) for rows in parts.values() for fields in rows]
+    everything = [Figure(*map(fields.get, Figure._fields)) for rows in parts.values() for fields in rows]
     (folder / "tables.md").write_text(tables(everything), encoding="utf-8")
     (folder / "benchmarks.svg").write_text(chart(everything), encoding="utf-8")

@@ -38,7 +38,7 @@ def main() -> None:
                     lines.append(point(pair, f"{value:,} {name}", option, value, *others))
     print("| | Zebu, per second | Apache, per second | Zebu, µs of CPU each | Apache, µs of CPU each |")
     print("|---|---:|---:|---:|---:|", *sorted(lines, key=lambda line: line.split()[2]), sep="\n")
-    print(f"{len(lines)} passed, 0 failed")
+    print(f"{len(lines)} measured, 0 missed")
 
 
 if __name__ == "__main__":

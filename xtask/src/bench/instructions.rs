@@ -20,7 +20,7 @@ const EXPECTED: &str = "core/benches/instructions.txt";
 /// The architecture that these numbers are for.
 const ARCHITECTURE: &str = "x86_64";
 
-/// An operation fails if it needs this many percent more instructions than expected.
+/// An operation misses its floor if it needs this many percent more instructions than expected.
 const TOLERANCE_PERCENT: f64 = 2.0;
 
 const REPETITIONS: u64 = 1000;
@@ -41,7 +41,7 @@ pub fn run(progress: &ProgressLine) -> Result<Outcome> {
         let [start, all] = [0, REPETITIONS].map(|times| instructions(&program, name, times, progress));
         let each = all?.saturating_sub(start?) / REPETITIONS;
         let change = 100.0 * (each as f64 / expected as f64 - 1.0);
-        count = count + Count::check(!is_comparable || change <= TOLERANCE_PERCENT);
+        count = count + super::floors::count(1, u64::from(is_comparable && change > TOLERANCE_PERCENT));
         table.push_str(&format!("{name:<10} {each:>12} {expected:>12} {change:>+6.1} %\n"));
     }
     say!("\n{table}");

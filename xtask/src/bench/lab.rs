@@ -9,7 +9,7 @@ use crate::output::say;
 use crate::progress::ProgressLine;
 use crate::stage::Outcome;
 use crate::workspace::root;
-use crate::{count, lab, run, setup};
+use crate::{lab, run, setup};
 
 /// Prints the figures. Each one with a limit counts as a test.
 pub(super) fn run(progress: &ProgressLine) -> Result<Outcome> {
@@ -29,7 +29,7 @@ fn measure(script: &str, progress: &ProgressLine) -> Result<Outcome> {
     command.current_dir(root()).arg(script);
     command.env("ZEBU_CHROMIUM", setup::chromium(progress)?).env("ZEBU_NODE_TOOLS", setup::node_tools(progress)?);
 
-    let outcome = Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::summary_line);
+    let outcome = Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, super::floors::read);
     say!("{}", outcome.output.trim_end());
     Ok(outcome)
 }

@@ -1,6 +1,7 @@
 //! `cargo xtask bench`: measures Zebu and Apache ZooKeeper under the same load. The scripts are in
 //! `native/compat/bench/`.
 
+mod floors;
 mod instructions;
 mod lab;
 
@@ -15,7 +16,7 @@ use crate::output::say;
 use crate::progress::ProgressLine;
 use crate::stage::{self, Outcome, Stage};
 use crate::workspace::{cargo, root, target};
-use crate::{count, pgo, run, setup};
+use crate::{pgo, run, setup};
 
 const PART_TIMEOUT: Duration = Duration::from_secs(3600);
 
@@ -28,6 +29,9 @@ pub struct Args {
     /// Show where Zebu's servers spend their CPU time, by thread and by function, instead of comparing them.
     #[arg(long, conflicts_with = "only")]
     profile: bool,
+    /// Also fail if a figure is worse than its floor.
+    #[arg(long, conflicts_with = "profile")]
+    floors: bool,
 }
 
 /// Runs the selected benchmarks.
@@ -35,6 +39,9 @@ pub struct Args {
 /// # Errors
 /// `--only` names an unknown stage.
 pub fn run(args: &Args) -> Result<ExitCode> {
+    if args.floors {
+        floors::require();
+    }
     stage::run("bench", if args.profile { PROFILE } else { STAGES }, &args.stages)
 }
 
@@ -117,14 +124,14 @@ fn optimised(progress: &ProgressLine) -> Result<PathBuf> {
 /// Builds the program that these options of cargo select, and returns its path.
 fn build(options: &[&str], progress: &ProgressLine) -> Result<PathBuf> {
     let mut command = cargo();
-    command.args(["build", "--release", "--message-format=json-render-diagnostics"]).args(options);
+    command.args(["build", "--profile", pgo::PROFILE, "--message-format=json-render-diagnostics"]).args(options);
     let output = run::require_success(&mut command, progress, COMMAND_TIMEOUT)?;
     let mut messages = output.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
     let program = messages.find_map(|message| message["executable"].as_str().map(PathBuf::from));
     program.context("cargo didn't report the path of the benchmark")
 }
 
-/// Runs one benchmark and prints its tables. Each figure with a target counts as a test.
+/// Runs one benchmark and prints its tables. Each figure counts as a test.
 fn benchmark(name: &str, progress: &ProgressLine) -> Result<Outcome> {
     let apache = setup::apache(progress)?;
     script(&["bench.py", name], &[("APACHE_CLASS_PATH", &apache.class_path)], progress)
@@ -136,7 +143,7 @@ fn script(arguments: &[&str], variables: &[(&str, &str)], progress: &ProgressLin
     command.current_dir(root().join("native/compat/bench")).arg("-B").args(arguments);
     command.envs(variables.iter().copied()).env("ZEBU", zebu_or(optimised, progress)?);
     command.env("ZEBU_TEST_DIR", &dir).env("ZEBU_BENCH_RESULTS", target().join("bench")).env("PYTHONUNBUFFERED", "1");
-    let mut outcome = Outcome::counted(run::capture(&mut command, progress, PART_TIMEOUT)?, count::summary_line);
+    let mut outcome = Outcome::counted(run::capture(&mut command, progress, PART_TIMEOUT)?, floors::read);
     say!("{}", outcome.output.trim_end());
     clear(&dir, &mut outcome)?;
     Ok(outcome)
