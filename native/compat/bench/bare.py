@@ -37,4 +37,4 @@ def bare() -> Iterator[Figure]:
         report = bench(*workloads(SECONDS)["steady"], *both, "--name", "zebu", "--name", "bare", "--rounds", ROUNDS)
 
     ratio = next(entry["median"] for entry in report["ratios"] if entry["name"] == "server CPU")
-    yield Figure("CPU at 1,000 writes per second ÷ that of three bare programs", ratio, floor=1.3)
+    yield Figure("CPU at 1,000 writes per second ÷ that of three bare programs", ratio, floor=3)

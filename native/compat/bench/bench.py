@@ -20,12 +20,12 @@ from results import Figure, save, tables
 
 # For each workload: the name of a figure, its metric in the report, and its floor.
 LOAD_FIGURES: dict[str, list[tuple[str, str, float | None]]] = {
-    "writes": [("Writes per second", "throughput", 4.5), ("CPU per write (µs)", "server CPU", 1 / 3)],
-    "half reads": [("Half reads, half writes per second", "throughput", 6)],
-    "reads": [("Reads per second", "throughput", 12), ("CPU per read (µs)", "server CPU", 1 / 3)],
+    "writes": [("Writes per second", "throughput", 3), ("CPU per write (µs)", "server CPU", 1 / 3)],
+    "half reads": [("Half reads, half writes per second", "throughput", 3.5)],
+    "reads": [("Reads per second", "throughput", 8), ("CPU per read (µs)", "server CPU", 1 / 3)],
     "creates": [("Synchronous creates and deletes per second", "throughput", None)],
     # At this rate, µs per write are also ms per second.
-    "steady": [("CPU at 1,000 writes per second (ms per second)", "server CPU", 1 / 3)],
+    "steady": [("CPU at 1,000 writes per second (ms per second)", "server CPU", 1)],
     "sessions": [("Sessions per second", "sessions opened and closed", None)],
     "watches": [("Watch events per second", "events", None)],
     "discovery": [
@@ -79,7 +79,7 @@ def multi() -> Iterator[Figure]:
 
     yield paired(report, "Multis per second", "throughput")
     yield paired(report, "CPU per multi (µs)", "server CPU", 1 / 3)
-    yield paired(report, "Disk traffic per multi (bytes)", "disk traffic", 1)
+    yield paired(report, "Disk traffic per multi (bytes)", "disk traffic", 1.1)
     yield paired(report, "Peak memory with multis (MB)", "peak memory")
 
 

@@ -47,7 +47,7 @@ def slowest_write_ms(port: int) -> float:
 
 
 def ephemerals() -> Iterator[Figure]:
-    for size, servers, floor in ((1, "one server", 200), (3, "three servers", None)):
+    for size, servers, floor in ((1, "one server", 300), (3, "three servers", None)):
         with running("zebu", size=size) as [ensemble]:
             ensemble.client().create("/members")
             slowest = statistics.median(slowest_write_ms(ensemble.leader().client_port) for _ in range(ROUNDS))

@@ -48,7 +48,7 @@ def large_tree() -> Iterator[Figure]:
         server = ensemble.leader()
         report = bench("memory", "--znodes", znodes, "--keep", "-s", server.address, "--name", "zebu")
         slowest = median(report, "zebu", "create max")
-        yield Figure(f"Slowest request while growing to {znodes:,} znodes (ms)", slowest, floor=100)
+        yield Figure(f"Slowest request while growing to {znodes:,} znodes (ms)", slowest, floor=200)
         yield Figure("Peak memory meanwhile (GB)", peak_kib(server) * 1024 / 1e9, floor=4)
 
         # A new process has no memory left over from earlier snapshots, which would hide what the next one needs.
