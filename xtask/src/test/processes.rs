@@ -132,7 +132,7 @@ pub(super) fn alerts(progress: &ProgressLine) -> Result<Outcome> {
 
 pub(super) fn pages(progress: &ProgressLine) -> Result<Outcome> {
     let (zebu, lab) = (zebu_or(program::for_tests, progress)?, program::demo_lab(progress)?);
-    in_browser("pages", BROWSER.first_tier(), &zebu, &lab, progress)
+    in_browser("pages", BROWSER.first_tier(), &zebu, Some(&lab), progress)
 }
 
 pub(super) fn browser(progress: &ProgressLine) -> Result<Outcome> {
@@ -145,13 +145,15 @@ pub(super) fn browser_live(progress: &ProgressLine) -> Result<Outcome> {
 
 fn with_delivered_lab(stage: &str, batch: Batch, progress: &ProgressLine) -> Result<Outcome> {
     program::lab_bytes(progress)?;
-    in_browser(stage, batch, &zebu_or(program::with_lab, progress)?, &root().join("dist"), progress)
+    in_browser(stage, batch, &zebu_or(program::with_lab, progress)?, None, progress)
 }
 
-fn in_browser(stage: &str, batch: Batch, zebu: &Path, lab: &Path, progress: &ProgressLine) -> Result<Outcome> {
+/// Without `lab`, the tests use `dist/`, the single file beside it, and the lab inside `zebu`.
+fn in_browser(stage: &str, batch: Batch, zebu: &Path, lab: Option<&Path>, progress: &ProgressLine) -> Result<Outcome> {
     let mut command = Command::new("node");
     command.env("ZEBU_CHROMIUM", setup::chromium(progress)?).env("ZEBU_NODE_TOOLS", setup::node_tools(progress)?);
-    command.env("ZEBU_PYTHON", setup::python(progress)?).env("ZEBU", zebu).env("ZEBU_DIST", lab);
+    command.env("ZEBU_PYTHON", setup::python(progress)?).env("ZEBU", zebu);
+    command.envs(lab.map(|lab| ("ZEBU_DIST", lab)));
 
     let (dir, report) = (test_dir(stage)?, new_report(stage)?);
     command.args(["--test", "--test-reporter=spec", "--test-reporter-destination=stdout"]);
