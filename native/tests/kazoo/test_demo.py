@@ -220,6 +220,14 @@ class DemoTest(unittest.TestCase):
                 other.listen()
                 self.refused(f"127.0.0.1:{port}", option)
 
+    def test_a_second_demo_leaves_the_data_of_the_first_alone(self):
+        self.start().says("leads")
+        config = self.data / "server1" / "zoo.cfg"
+        before = config.read_text()
+        self.ports = runs_of_ports()
+        self.refused("another demo", str(self.data), "--data")
+        self.assertEqual(config.read_text(), before)
+
     def test_a_folder_that_cannot_be_is_one_clear_line(self):
         file = self.data / "file"
         file.write_text("")

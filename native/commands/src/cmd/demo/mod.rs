@@ -26,6 +26,7 @@ use controls::Controls;
 pub use plan::explain_port;
 use plan::{FirstPorts, Plan, PortRange};
 use watch::{Change, Leader};
+use zebu_server::platform::dir_lock::DirLock;
 use zebu_server::platform::signals::{Stop, StopSignals};
 use zebu_server::platform::user::KILL_COMMAND;
 use zebu_server::support::task;
@@ -93,6 +94,7 @@ struct Demo {
     signals: StopSignals,
     /// Whether the user has been told what to do next.
     is_introduced: bool,
+    _lock: DirLock,
 }
 
 /// Checks everything that can be checked, then starts the lab and the servers.
@@ -101,6 +103,7 @@ async fn start(args: Args, lab: EmbeddedLab) -> Result<Demo, String> {
     let files = LabFiles::choose(args.lab, lab)?;
     let plan = Plan::new(&args.data, args.http, args.client_ports, firsts)?;
     plan.check_ports()?;
+    let lock = plan.lock()?;
     plan.write()?;
     let listener =
         TcpListener::bind(plan.http).await.map_err(|error| plan::explain_port(plan.http, "--http", &error))?;
@@ -123,7 +126,7 @@ async fn start(args: Args, lab: EmbeddedLab) -> Result<Demo, String> {
     print(&format!("data     {} (each server's directory has zoo.cfg, zebu.log and version-2)", plan.data.display()));
     print("Press Ctrl-C to stop the servers. The data is kept.");
     let controls = Controls::new(&plan, collector);
-    Ok(Demo { plan, children, controls, orders, signals, is_introduced: false })
+    Ok(Demo { plan, children, controls, orders, signals, is_introduced: false, _lock: lock })
 }
 
 /// Starts to read the event streams of the servers, before they run.

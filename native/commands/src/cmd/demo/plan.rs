@@ -1,12 +1,13 @@
 //! Plans what the demo starts: directories, ports, and the `zoo.cfg` of each server.
 
 use std::fmt::Write as _;
-use std::fs;
+use std::fs::{self, TryLockError};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
-use zebu_server::platform::file::free_space;
+use zebu_server::platform::dir_lock::DirLock;
+use zebu_server::platform::file::{create_dirs, free_space};
 use zebu_server::platform::socket::{allowed_ports, check_free};
 
 use zebu_client::client::HostPort;
@@ -163,13 +164,32 @@ impl Plan {
         Ok(())
     }
 
+    /// Creates the data directory, and keeps other demos out of it.
+    ///
+    /// # Errors
+    /// A message if it can't be created, or if another demo or one of its servers uses it.
+    pub fn lock(&self) -> Result<DirLock, String> {
+        create_dirs(&self.data).map_err(|error| explain_file(&self.data, &error))?;
+
+        // A server that was restarted by hand outlives its demo.
+        let has_server = self.servers.iter().any(|server| DirLock::is_held(&server.dir.join("version-2")));
+        match DirLock::try_new(&self.data) {
+            Ok(lock) if !has_server => Ok(lock),
+            Ok(_) | Err(TryLockError::WouldBlock) => Err(format!(
+                "another demo, or one of its servers, uses {}; stop it, or choose another directory with --data DIR",
+                self.data.display()
+            )),
+            Err(TryLockError::Error(error)) => Err(explain_file(&self.data, &error)),
+        }
+    }
+
     /// Writes `zoo.cfg` and `myid` into each server's directory. Keeps existing data.
     ///
     /// # Errors
     /// A message that names the directory, the problem and what to do.
     pub fn write(&self) -> Result<(), String> {
         for server in &self.servers {
-            zebu_server::platform::file::create_dirs(&server.dir).map_err(|error| explain_file(&server.dir, &error))?;
+            create_dirs(&server.dir).map_err(|error| explain_file(&server.dir, &error))?;
         }
         self.check_space()?;
         for server in &self.servers {
