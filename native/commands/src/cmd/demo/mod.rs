@@ -104,6 +104,7 @@ async fn start(args: Args, lab: EmbeddedLab) -> Result<Demo, String> {
     let plan = Plan::new(&args.data, args.http, args.client_ports, firsts)?;
     plan.check_ports()?;
     let lock = plan.lock()?;
+    plan.check_growth()?;
     plan.write()?;
     let listener =
         TcpListener::bind(plan.http).await.map_err(|error| plan::explain_port(plan.http, "--http", &error))?;

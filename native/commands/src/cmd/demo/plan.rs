@@ -183,6 +183,27 @@ impl Plan {
         }
     }
 
+    /// Checks that the servers of the last start are a majority. Otherwise the new ones would elect a leader without data.
+    ///
+    /// # Errors
+    /// A message with the most servers that this data allows.
+    pub fn check_growth(&self) -> Result<(), String> {
+        // Before the first start there is no such file.
+        let config = self.servers.first().and_then(|server| fs::read_to_string(server.config_file()).ok());
+        let before = config.unwrap_or_default().lines().filter(|line| line.starts_with("server.")).count();
+        if before == 0 || self.servers.len() < 2 * before {
+            return Ok(());
+        }
+
+        Err(format!(
+            "the data in {} is on {before} servers, which are no majority of {}; give at most {} --client-ports, or \
+             choose another directory with --data DIR",
+            self.data.display(),
+            self.servers.len(),
+            2 * before - 1
+        ))
+    }
+
     /// Writes `zoo.cfg` and `myid` into each server's directory. Keeps existing data.
     ///
     /// # Errors
@@ -329,6 +350,24 @@ mod tests {
             assert!(text.lines().any(|have| have == line), "{line} in\n{text}");
         }
         assert_eq!(plan.connect_string(), "127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183");
+    }
+
+    #[test]
+    fn the_servers_of_the_last_start_must_be_a_majority() {
+        let data = tempfile::tempdir().unwrap();
+        let of_size = |servers: u16| {
+            let firsts = FirstPorts { quorum: 2888, election: 3888, admin: 8081 };
+            Plan::new(data.path(), local(8080), PortRange { first: 1, last: servers }, firsts).unwrap()
+        };
+        assert_eq!(of_size(9).check_growth(), Ok(()));
+
+        for (before, most) in [(3, 5), (4, 7), (5, 9), (9, 9), (3, 5)] {
+            of_size(before).write().unwrap();
+            for servers in 3..=9 {
+                assert_eq!(of_size(servers).check_growth().is_ok(), servers <= most, "{before} to {servers}");
+            }
+        }
+        assert!(of_size(7).check_growth().unwrap_err().contains("at most 5 --client-ports"));
     }
 
     #[test]
