@@ -162,6 +162,14 @@ class DemoTest(unittest.TestCase):
             with self.assertRaises(OSError):
                 socket.create_connection(("127.0.0.1", port), timeout=5)
 
+    def test_the_servers_end_with_a_demo_that_is_killed(self):
+        demo = self.start()
+        demo.says("leads")
+        demo.process.kill()
+        for server in (1, 2, 3):
+            log = self.data / f"server{server}" / "zebu.log"
+            wait_for(f"server {server} stops", lambda log=log: log.read_text().endswith(" stopped\n"))
+
     def test_a_server_that_dies_is_told_and_the_rest_goes_on(self):
         demo = self.start()
         demo.says("leads")

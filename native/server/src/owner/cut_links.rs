@@ -28,8 +28,7 @@ impl CutLinks {
     pub fn from_stdin(on_line: impl Fn(BTreeSet<ServerId>) + Send + 'static) -> std::io::Result<CutLinks> {
         let (sender, changes) = mpsc::channel();
         std::thread::Builder::new().name("zebu-demo".into()).spawn(move || {
-            // All links heal if the demo disappears.
-            for line in std::io::stdin().lines().map_while(Result::ok).chain([String::new()]) {
+            for line in std::io::stdin().lines().map_while(Result::ok) {
                 let ids: BTreeSet<_> = line.split_whitespace().filter_map(|id| id.parse().ok()).map(ServerId).collect();
                 if sender.send(ids.clone()).is_ok() {
                     on_line(ids);

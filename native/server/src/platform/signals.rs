@@ -161,8 +161,12 @@ impl StopSignals {
 #[cfg(windows)]
 static INPUT_CLOSED: tokio::sync::Notify = tokio::sync::Notify::const_new();
 
-/// Reports that the demo has closed this server's standard input. On Windows, that takes the place of SIGTERM.
+/// Stops this server, because the demo has closed its standard input or has ended.
 pub fn demo_closed_input() {
+    #[cfg(unix)]
+    if let Err(error) = super::process::send(process::id(), super::process::Signal::Terminate) {
+        tracing::error!("the demo has ended, but this server can't stop itself: {error}");
+    }
     #[cfg(windows)]
     INPUT_CLOSED.notify_one();
 }

@@ -130,11 +130,10 @@ impl Children {
 
     /// Asks all servers to stop, and kills those that haven't ended in time. Returns the ids of the killed ones.
     pub async fn stop(&mut self, grace: Duration) -> Vec<u16> {
-        self.signal(Signal::Terminate);
+        // A server stops at the end of its input, and so also if the demo is killed.
+        self.running.iter_mut().for_each(|server| server.input = None);
         // A paused server would not notice it.
         self.signal(Signal::Resume);
-        // Windows has neither signal. There a server stops at the end of its input.
-        self.running.iter_mut().for_each(|server| server.input = None);
 
         let all_ended = async {
             while !self.running.is_empty() {
