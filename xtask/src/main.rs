@@ -50,7 +50,7 @@ enum Command {
     /// Build the lab and open it, then build three servers and run them on this machine.
     Demo {
         /// Options for `zebu demo`: --data DIR, --http ADDRESS, --client-ports FIRST-LAST,
-        /// --quorum-port PORT, --election-port PORT, --admin-port PORT.
+        /// --quorum-port PORT, --election-port PORT, --admin-port PORT, --log FILTER.
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         options: Vec<String>,
     },

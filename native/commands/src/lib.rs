@@ -126,7 +126,7 @@ fn run(build: Build) -> ExitCode {
         Command::Init(args) => cmd::init::run(args),
         Command::Serve(args) => cmd::serve::run(args, cli.log.as_deref()),
         Command::Migrate(args) => cmd::migrate::run(args),
-        Command::Demo(args) => cmd::demo::run(args, build.lab),
+        Command::Demo(args) => cmd::demo::run(args, build.lab, cli.log),
         Command::Ensemble(args) => cmd::ensemble::run(args, cli.log.as_deref()),
         Command::Lab(args) => cmd::lab::run(*args, build.lab),
         #[cfg(feature = "tools")]

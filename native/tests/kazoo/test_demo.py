@@ -19,7 +19,7 @@ from ensemble import PATIENCE, end_with_parent, free_ports, wait_for
 class Demo:
     """A running `zebu demo` and what it has printed so far."""
 
-    def __init__(self, data, ports):
+    def __init__(self, data, ports, *options):
         self.http, self.client_ports, quorum, election, self.admin = ports
         self.lines = []
         self.process = subprocess.Popen(
@@ -32,6 +32,7 @@ class Demo:
                 f"--quorum-port={quorum}",
                 f"--election-port={election}",
                 f"--admin-port={self.admin}",
+                *options,
             ],
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
@@ -88,8 +89,8 @@ class DemoTest(unittest.TestCase):
         self.addCleanup(shutil.rmtree, self.data, ignore_errors=True)
         self.ports = runs_of_ports()
 
-    def start(self):
-        demo = Demo(self.data, self.ports)
+    def start(self, *options):
+        demo = Demo(self.data, self.ports, *options)
         self.addCleanup(demo.end)
         return demo
 
@@ -212,8 +213,8 @@ class DemoTest(unittest.TestCase):
         self.assertEqual(self.get(demo, "/missing.js")[0].status, 404)
         self.assertEqual(self.get(demo, "/../Cargo.toml")[0].status, 404)
 
-    def refused(self, *words):
-        demo = self.start()
+    def refused(self, *words, options=()):
+        demo = self.start(*options)
         code, said = demo.ended()
         self.assertNotEqual(code, 0)
         self.assertEqual(len(said.splitlines()), 1, said)
@@ -235,6 +236,11 @@ class DemoTest(unittest.TestCase):
         self.ports = runs_of_ports()
         self.refused("another demo", str(self.data), "--data")
         self.assertEqual(config.read_text(), before)
+
+    def test_the_log_filter_is_checked_and_reaches_the_servers(self):
+        self.refused("invalid log filter", options=["--log=zebu=loud"])
+        self.start("--log=debug").says("leads")
+        self.assertIn("DEBUG", (self.data / "server1" / "zebu.log").read_text())
 
     def test_a_folder_that_cannot_be_is_one_clear_line(self):
         file = self.data / "file"

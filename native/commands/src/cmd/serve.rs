@@ -53,9 +53,7 @@ pub fn run(args: Args, log: Option<&str>) -> ExitCode {
 pub fn start_log(filter: Option<&str>, default: &str) -> Result<(), String> {
     let from_env = std::env::var("RUST_LOG").ok().filter(|v| !v.is_empty());
     let wanted = filter.map(String::from).or(from_env).unwrap_or_else(|| default.into());
-    let filter = parse_filter(&wanted).map_err(|e| {
-        format!("invalid log filter {wanted:?} ({e}); examples: info, debug, zebu=debug (set with --log or RUST_LOG)")
-    })?;
+    let filter = log_filter(&wanted)?;
     tracing_subscriber::fmt()
         .fmt_fields(crate::output::log_fields())
         .with_max_level(LevelFilter::TRACE)
@@ -68,6 +66,16 @@ pub fn start_log(filter: Option<&str>, default: &str) -> Result<(), String> {
         .with(filter)
         .init();
     Ok(())
+}
+
+/// Reads a log filter.
+///
+/// # Errors
+/// It is invalid.
+pub fn log_filter(text: &str) -> Result<Targets, String> {
+    parse_filter(text).map_err(|e| {
+        format!("invalid log filter {text:?} ({e}); examples: info, debug, zebu=debug (set with --log or RUST_LOG)")
+    })
 }
 
 /// An empty part, as after a last comma, would otherwise count as the level `error`.

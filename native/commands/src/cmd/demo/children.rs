@@ -30,6 +30,7 @@ pub struct Ended {
 #[derive(Debug)]
 pub struct Children {
     program: PathBuf,
+    log_filter: Option<String>,
     running: Vec<Running>,
     report: mpsc::Sender<(u16, Option<ExitStatus>)>,
     ends: mpsc::Receiver<(u16, Option<ExitStatus>)>,
@@ -51,11 +52,11 @@ impl Children {
     ///
     /// # Errors
     /// A message if a log file can't be opened or the program can't be started. Servers that were started are ended.
-    pub fn spawn(plan: &Plan) -> Result<Self, String> {
+    pub fn spawn(plan: &Plan, log_filter: Option<String>) -> Result<Self, String> {
         let program =
             std::env::current_exe().map_err(|error| format!("can't find the path of this program: {error}"))?;
         let (report, ends) = mpsc::channel(plan.servers.len());
-        let mut children = Self { program, running: Vec::new(), report, ends, waiters: JoinSet::new() };
+        let mut children = Self { program, log_filter, running: Vec::new(), report, ends, waiters: JoinSet::new() };
         plan.servers.iter().try_for_each(|server| children.start(server))?;
         Ok(children)
     }
@@ -65,7 +66,7 @@ impl Children {
     /// # Errors
     /// As [`Children::spawn`].
     pub fn start(&mut self, server: &ServerPlan) -> Result<(), String> {
-        let (running, mut child) = spawn_one(&self.program, server)?;
+        let (running, mut child) = spawn_one(&self.program, server, self.log_filter.as_deref())?;
         let (id, report) = (running.id, self.report.clone());
         self.running.push(running);
         self.waiters.spawn(async move {
@@ -175,7 +176,7 @@ pub fn program() -> String {
     shell_word(&std::env::args_os().next().unwrap_or_else(|| "zebu".into()).to_string_lossy())
 }
 
-fn spawn_one(program: &Path, server: &ServerPlan) -> Result<(Running, Child), String> {
+fn spawn_one(program: &Path, server: &ServerPlan, log_filter: Option<&str>) -> Result<(Running, Child), String> {
     let path = server.log_file();
     let log = File::options().create(true).append(true).open(&path).map_err(|error| explain_file(&path, &error))?;
     let errors = log.try_clone().map_err(|error| explain_file(&path, &error))?;
@@ -186,6 +187,7 @@ fn spawn_one(program: &Path, server: &ServerPlan) -> Result<(Running, Child), St
         .arg("serve")
         .arg(server.config_file())
         .args(["--in-demo", "--ignore-java-env"])
+        .args(log_filter.map(|filter| format!("--log={filter}")))
         .stdin(Stdio::piped())
         .stdout(log)
         .stderr(errors)

@@ -16,6 +16,7 @@ use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 
+use crate::cmd::serve::log_filter;
 use crate::lab::collector::Collector;
 use crate::lab::files::{EmbeddedLab, LabFiles};
 use crate::lab::routes::{self, Live, Order};
@@ -62,13 +63,15 @@ pub struct Args {
 }
 
 /// Runs the demo. An error before the servers run is one line on standard error and a failing exit code.
-pub fn run(args: Args, lab: EmbeddedLab) -> ExitCode {
+///
+/// `log` is the log filter for the servers.
+pub fn run(args: Args, lab: EmbeddedLab, log: Option<String>) -> ExitCode {
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => return fail(&format!("can't start the async runtime: {error}")),
     };
     runtime.block_on(async {
-        match start(args, lab).await {
+        match start(args, lab, log).await {
             Ok(demo) => demo.watch().await,
             Err(reason) => fail(&reason),
         }
@@ -98,7 +101,8 @@ struct Demo {
 }
 
 /// Checks everything that can be checked, then starts the lab and the servers.
-async fn start(args: Args, lab: EmbeddedLab) -> Result<Demo, String> {
+async fn start(args: Args, lab: EmbeddedLab, log: Option<String>) -> Result<Demo, String> {
+    log.as_deref().map(log_filter).transpose()?;
     let firsts = FirstPorts { quorum: args.quorum_port, election: args.election_port, admin: args.admin_port };
     let files = LabFiles::choose(args.lab, lab)?;
     let plan = Plan::new(&args.data, args.http, args.client_ports, firsts)?;
@@ -118,7 +122,7 @@ async fn start(args: Args, lab: EmbeddedLab) -> Result<Demo, String> {
             say_error!("the web server of the lab failed: {error}");
         }
     });
-    let children = Children::spawn(&plan)?;
+    let children = Children::spawn(&plan, log)?;
 
     print(&format!("lab      http://{}/", plan.http));
     print(&format!("live     http://{}/#/live (watch, kill and restart the servers of this demo)", plan.http));
