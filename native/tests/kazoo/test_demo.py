@@ -242,6 +242,12 @@ class DemoTest(unittest.TestCase):
         self.start("--log=debug").says("leads")
         self.assertIn("DEBUG", (self.data / "server1" / "zebu.log").read_text())
 
+    def test_with_port_0_the_real_address_of_the_lab_is_printed(self):
+        self.ports[0] = 0
+        demo = self.start()
+        port = int(demo.says("lab ").rpartition(":")[2].strip("/\n"))
+        self.assertEqual(self.get(demo, "/", port)[0].status, 200)
+
     def test_a_folder_that_cannot_be_is_one_clear_line(self):
         file = self.data / "file"
         file.write_text("")

@@ -105,13 +105,15 @@ async fn start(args: Args, lab: EmbeddedLab, log: Option<String>) -> Result<Demo
     log.as_deref().map(log_filter).transpose()?;
     let firsts = FirstPorts { quorum: args.quorum_port, election: args.election_port, admin: args.admin_port };
     let files = LabFiles::choose(args.lab, lab)?;
-    let plan = Plan::new(&args.data, args.http, args.client_ports, firsts)?;
+    let mut plan = Plan::new(&args.data, args.http, args.client_ports, firsts)?;
     plan.check_ports()?;
     let lock = plan.lock()?;
     plan.check_growth()?;
     plan.write()?;
     let listener =
         TcpListener::bind(plan.http).await.map_err(|error| plan::explain_port(plan.http, "--http", &error))?;
+    // With port 0, the system has chosen one.
+    plan.http = listener.local_addr().map_err(|error| plan::explain_port(plan.http, "--http", &error))?;
     let signals = StopSignals::with_hangup().map_err(|error| format!("can't install a signal handler: {error}"))?;
 
     let collector = Collector::start();
