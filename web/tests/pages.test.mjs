@@ -85,15 +85,19 @@ test('Explore reports on a deployment', async () => {
   await lab.page.locator('.report-line', { hasText: 'The leader loses power' }).first().waitFor({ timeout: 300_000 });
 });
 
-test('Live says that the servers of the demo are coming, and then shows them', async (context) => {
+test('Live waits for the demo, says that its servers are coming, and then shows them', async (context) => {
   const demo = await zebuDemo(context);
   const lab = await fresh(on, { address: demo.url });
-  await lab.page.route('**/live/**', (route) => route.fulfill({ status: 202 }));
+  await lab.page.route('**/live/**', (route) => route.abort());
   await lab.button('Live').click();
+  await shows(lab, '.live-bar', 'No real servers are connected');
+
+  await lab.page.route('**/live/**', (route) => route.fulfill({ status: 202 }));
   await shows(lab, '.live-bar', 'The servers are being built');
 
   await lab.page.unroute('**/live/**');
   await shows(lab, '.health-headline', 'The ensemble survives 1 more failure');
   // A page must stop asking before its server ends, or the browser complains.
   await lab.page.goto('about:blank');
+  lab.complaints = lab.complaints.filter((complaint) => !complaint.includes('ERR_FAILED'));
 });

@@ -8,8 +8,10 @@ use yew::Callback;
 
 /// Why a request has no answer.
 pub enum Failure {
-    /// No `zebu` has answered.
+    /// Nothing has answered.
     Unreachable,
+    /// The page comes from a plain web server or a file, or is inside another page.
+    NoZebu,
     /// `cargo xtask demo` is still building the servers.
     Coming,
     /// The server has refused it for this reason.
@@ -21,7 +23,7 @@ impl Failure {
     pub fn reason(self) -> String {
         match self {
             Failure::Refused(reason) => reason,
-            Failure::Unreachable | Failure::Coming => String::new(),
+            Failure::Unreachable | Failure::NoZebu | Failure::Coming => String::new(),
         }
     }
 }
@@ -31,7 +33,7 @@ pub fn request(path: &str, body: Option<&str>, done: Callback<Result<Vec<u8>, Fa
     // A page that embeds the lab could trick people into clicking on a real server.
     let window = web_sys::window().filter(|window| window.top().is_ok_and(|top| top.as_ref() == Some(window)));
     let Some(window) = window.filter(|window| window.origin().starts_with("http")) else {
-        return done.emit(Err(Failure::Unreachable));
+        return done.emit(Err(Failure::NoZebu));
     };
 
     // `zebu lab` puts a key into the address if it reads with credentials.
@@ -52,7 +54,8 @@ pub fn request(path: &str, body: Option<&str>, done: Callback<Result<Vec<u8>, Fa
             Ok((400 | 403 | 409, body)) if !body.starts_with(b"<") => {
                 Err(Failure::Refused(String::from_utf8_lossy(&body).into()))
             }
-            Ok(_) | Err(_) => Err(Failure::Unreachable),
+            Ok(_) => Err(Failure::NoZebu),
+            Err(_) => Err(Failure::Unreachable),
         });
     });
 }

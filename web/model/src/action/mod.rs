@@ -230,6 +230,8 @@ pub enum LiveAction {
     Received(Vec<u8>),
     /// The servers are still being built.
     Coming,
+    /// The request for steps has no response.
+    Unanswered,
     /// No steps have arrived, with the server's reason if there is one.
     Failed(String),
     /// A command was refused for this reason.

@@ -38,6 +38,8 @@ pub enum Connection {
     /// There is no response yet.
     #[default]
     Opening,
+    /// The page is the offline copy, and its host has not answered yet. The request is repeated.
+    Offline,
     /// `cargo xtask demo` is still building the servers. The request is repeated.
     Coming,
     /// Steps arrive.
@@ -134,7 +136,7 @@ impl Live {
             Connection::Unavailable | Connection::Complete => None,
             // The answer then has only the latest steps. Somebody who looks at the past keeps it.
             _ if capture.is_full() || self.is_outdated => self.follows.then_some(0),
-            Connection::Opening | Connection::Coming | Connection::Open | Connection::Lost(_) => {
+            Connection::Opening | Connection::Offline | Connection::Coming | Connection::Open | Connection::Lost(_) => {
                 Some(capture.header.next)
             }
         }
@@ -179,14 +181,11 @@ impl State {
                 }
             }
             LiveAction::Received(bytes) => return self.receive(&bytes.into()),
-            LiveAction::Coming => {
-                let Some(live) = self.mode.live_mut().filter(|live| live.wanted().is_some()) else { return false };
-                live.connection = Connection::Coming;
-            }
+            LiveAction::Coming => return self.fail_request(Connection::Coming, Connection::Coming),
+            LiveAction::Unanswered => return self.fail_request(Connection::Offline, Connection::Lost(String::new())),
             LiveAction::Failed(why) => {
-                let Some(live) = self.mode.live_mut().filter(|live| live.wanted().is_some()) else { return false };
-                let has_none = why.is_empty() && live.connection == Connection::Opening;
-                live.connection = if has_none { Connection::Unavailable } else { Connection::Lost(why) };
+                let at_first = if why.is_empty() { Connection::Unavailable } else { Connection::Lost(why.clone()) };
+                return self.fail_request(at_first, Connection::Lost(why));
             }
             LiveAction::Refused(what) => self.notify(Key::LiveRefused, vec![("what", what)]),
             LiveAction::OpenFile(bytes) => {
@@ -228,6 +227,16 @@ impl State {
         true
     }
 
+    /// Notes that a request has brought no steps. What that means depends on whether a `zebu` has answered before.
+    fn fail_request(&mut self, at_first: Connection, later: Connection) -> bool {
+        let Some(live) = self.mode.live_mut().filter(|live| live.wanted().is_some()) else { return false };
+        let is_first = matches!(live.connection, Connection::Opening | Connection::Offline);
+        live.connection = if is_first { at_first } else { later };
+
+        self.look();
+        true
+    }
+
     fn enter(&mut self, live: Live, timeline: Option<Timeline>) {
         self.begin(Setup::default(), None);
         self.texts = Texts::about_real_servers(self.texts.lang);
@@ -256,7 +265,7 @@ impl State {
             return false;
         }
         let is_first = match live.connection {
-            Connection::Opening => true,
+            Connection::Opening | Connection::Offline => true,
             // While the demo takes over from its build, a request may fail.
             Connection::Coming | Connection::Lost(_) => live.capture.borrow().header.next == 0,
             Connection::Open | Connection::Unavailable | Connection::Complete => false,

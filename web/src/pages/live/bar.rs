@@ -91,7 +91,7 @@ impl Bar<'_> {
                 parts.extend(self.last_incident(live));
                 parts.extend(live.is_part().then(|| line("live-part", t.t(Key::LivePart))));
             }
-            None if live.connection == Connection::Unavailable => {
+            None if matches!(live.connection, Connection::Offline | Connection::Unavailable) => {
                 parts.push(line("live-state", t.t(Key::LiveNone)));
                 for (key, command) in [
                     (Key::LiveNoneDemo, "zebu demo"),

@@ -61,6 +61,7 @@ impl Requests {
         let action = match result {
             Ok(steps) => LiveAction::Received(steps),
             Err(Failure::Coming) => LiveAction::Coming,
+            Err(Failure::Unreachable) => LiveAction::Unanswered,
             Err(failure) => LiveAction::Failed(failure.reason()),
         };
         is_wanted.then_some(Action::Live(action))
@@ -87,7 +88,7 @@ impl Requests {
 
         let done = self.polled.reform(move |result| Polled { from, result });
         let ask = move || browser::live::request(&format!("live/events?from={from}"), None, done);
-        if matches!(live.connection, Connection::Coming | Connection::Lost(_)) {
+        if matches!(live.connection, Connection::Offline | Connection::Coming | Connection::Lost(_)) {
             Timeout::new(RETRY_MS, ask).forget();
         } else {
             ask();
