@@ -30,7 +30,7 @@ const WAITING: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\">
     <p>The lab is being built. It opens here when it is ready. The terminal shows the progress.</p>\
     <p lang=\"zh-CN\">实验室正在构建，完成后会在这里打开。终端里可以看到进度。</p>\
     <script>setInterval(() => fetch(location.href, { method: 'HEAD' })\
-    .then((answer) => answer.status !== 503 && location.reload(), () => {}), 1000)</script></html>";
+    .then((answer) => answer.status !== 202 && location.reload(), () => {}), 1000)</script></html>";
 
 /// A running server.
 pub struct EarlyServer {
@@ -129,7 +129,9 @@ fn response<'a>(name: &str, lab: Option<&'a Files>) -> (&'static str, &'static s
     }
 
     match lab.map(|files| files.get(name)) {
-        None => ("503 Service Unavailable", content_type(PAGE), WAITING.as_bytes()),
+        // After an error, a browser would show its offline copy of an earlier lab, and stay with it.
+        None if name == PAGE => ("202 Accepted", content_type(PAGE), WAITING.as_bytes()),
+        None => ("503 Service Unavailable", text, b"The lab is being built.\n"),
         Some(None) => ("404 Not Found", text, b"File not found.\n"),
         Some(Some(file)) => ("200 OK", content_type(name), file),
     }
@@ -162,7 +164,8 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         let server = EarlyServer::on(listener).unwrap();
-        assert!(get(address, "/").starts_with("HTTP/1.1 503") && get(address, "/").ends_with(WAITING));
+        assert!(get(address, "/").starts_with("HTTP/1.1 202") && get(address, "/").ends_with(WAITING));
+        assert!(get(address, "/app.wasm").starts_with("HTTP/1.1 503"));
         assert!(EarlyServer::start(address).err().unwrap().to_string().contains("--http"));
 
         // Browsers open connections before they need them.
