@@ -17,6 +17,7 @@ use crate::progress::ProgressLine;
 use crate::workspace::{demo_build, root, target};
 use crate::{lab, run};
 use early_server::EarlyServer;
+use options::Options;
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(3600);
 
@@ -27,10 +28,13 @@ const SHARED_SECONDS: usize = 200;
 /// Builds what is out of date and runs the demo with these options.
 ///
 /// # Errors
-/// An option is wrong, the lab's port is in use, a build fails, or the server can't be started.
-pub fn run(options: &[String]) -> Result<ExitCode> {
-    let address = options::lab_address(options)?;
+/// An option is wrong, a port is in use, a build fails, or the server can't be started.
+pub fn run(arguments: &[String]) -> Result<ExitCode> {
+    let options = Options::read(arguments)?;
+    let address = options.lab_address;
     let early_server = EarlyServer::start(address)?;
+    options.check_server_ports()?;
+
     if !lab::quick_file().is_file() {
         let cores = thread::available_parallelism().map_or(1, NonZero::get);
         let minutes = (SERIAL_SECONDS + SHARED_SECONDS / cores).div_ceil(60);
@@ -46,7 +50,11 @@ pub fn run(options: &[String]) -> Result<ExitCode> {
     early_server.stop()?;
 
     let mut command = Command::new(&zebu);
-    command.current_dir(root()).args(["demo", "--lab"]).arg(lab::quick_dir()).args(options);
+    command.args(["demo", "--lab"]).arg(lab::quick_dir()).args(arguments);
+    if !options.has_data {
+        // So the demo finds its data from any folder of the repository.
+        command.current_dir(root());
+    }
     hand_over(&mut command).with_context(|| format!("can't run {}", zebu.display()))
 }
 
