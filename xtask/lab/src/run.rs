@@ -89,7 +89,7 @@ impl Running {
             return Ok(finished.output);
         }
         let hint = hint(&finished.output).map(|hint| format!("\n{hint}")).unwrap_or_default();
-        bail!("{}\n`{}` failed{hint}", finished.output.trim_end(), self.command_line)
+        bail!("`{}` failed:\n{}{hint}", self.command_line, finished.output.trim_end())
     }
 
     /// Whether the command is known to have ended.

@@ -59,8 +59,8 @@ const PAGE: &str = "index.html";
 
 /// The page that is shown if the binary was compiled without the lab.
 const NOT_BUILT: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Zebu</title>\
-    <p>This <code>zebu</code> was compiled without the lab. To include the lab, run <code>cargo xtask demo</code>, or \
-    run <code>cargo xtask lab</code> and then compile Zebu again.</p></html>";
+    <p>This <code>zebu</code> was compiled without the lab. Start the demo with <code>cargo xtask demo</code>, \
+    or run <code>cargo xtask lab</code> and then compile Zebu again.</p></html>";
 
 /// The page that is shown if the lab was removed from its folder.
 const REMOVED: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Zebu</title>\

@@ -44,7 +44,7 @@ pub fn run(arguments: &[String]) -> Result<ExitCode> {
     let progress = ProgressLine::start_logged("lab");
     early_server.show(lab::build_quickly(&progress)?);
     progress.finish(&format!("ready; also as one file, {}", lab::quick_file().display()));
-    say_error!("The lab is open at http://{address}/. Its page Live waits for the servers, which are built now.");
+    say_error!("The lab is open at http://{address}/. Its page Live waits for the servers, which are being built.");
 
     let zebu = build_server()?;
     early_server.stop()?;
