@@ -5,7 +5,7 @@ use serde::de::DeserializeOwned;
 use std::rc::Rc;
 use zebu_live::applications::Applications;
 use zebu_live::health::Health;
-use zebu_live::incidents::Chronicle;
+use zebu_live::incidents::{Chronicle, Kind};
 use zebu_live::unknown::{Known, Unknown};
 use zebu_live::znodes::Details;
 
@@ -98,6 +98,12 @@ impl Lookups {
             // The past stays true.
             Topic::Incidents | Topic::Part => {}
         }
+    }
+
+    /// Whether the last answer about incidents says that there is no leader. An election may outdate that at any moment.
+    pub fn has_no_leader(&self) -> bool {
+        let Some(Ok(chronicle)) = &self.incidents else { return false };
+        chronicle.incidents.iter().any(|incident| incident.kind == Kind::NoLeader)
     }
 
     /// Stops waiting for the responses that are under way.

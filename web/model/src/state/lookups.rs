@@ -42,7 +42,8 @@ impl State {
             Topic::Znode if shows(View::Tree) => (self.znode_address()?, SOMETIMES),
             Topic::Applications if shows(View::Applications) => ("live/applications".into(), OFTEN),
             Topic::Incidents if live.is_connected() => {
-                ("live/incidents".into(), if view == View::Incidents { OFTEN } else { RARELY })
+                let is_urgent = view == View::Incidents || live.lookups.has_no_leader();
+                ("live/incidents".into(), if is_urgent { OFTEN } else { RARELY })
             }
             Topic::Part => (format!("live/events?at={}", live.to_load?), 0.0),
             Topic::Health | Topic::Tree | Topic::Znode | Topic::Applications | Topic::Incidents => return None,
