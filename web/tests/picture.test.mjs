@@ -1,7 +1,7 @@
 // What is written in the picture can be read: no text covers another one or a server, none leaves the picture, and in
-// front of a class none is too small. Each step of each lesson is looked at as it begins and further on, each time at one
-// of the sizes, by turns; outside of the classroom mode every third lesson. With SIZES=all, each step is looked at in
-// all sizes; with LAB_LANGUAGE=zh-CN, in Chinese.
+// front of a class none is too small. Each step of a lesson is looked at as it begins and further on, each time at one of
+// the sizes, by turns. The test takes every fourth lesson, and outside of the classroom mode a third of these. With
+// LESSONS=1 it takes all lessons; with SIZES=all, each step in all sizes; with LAB_LANGUAGE=zh-CN, in Chinese.
 
 import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
@@ -66,8 +66,8 @@ async function look(lab, size, least) {
   return found;
 }
 
-// One of so many lessons, for a quick look.
-const share = Number(process.env.LESSONS ?? 1);
+// One of so many lessons.
+const share = Number(process.env.LESSONS ?? 4);
 for (const [mode, least, part] of [['classroom', LEAST, 1], ['lab', 8, 3]]) {
   const chosen = lessons.filter((_, index) => index % (part * share) === 0);
   test(`in the ${mode}, the texts of ${chosen.length} lessons can be read`, async () => {

@@ -10,6 +10,7 @@ mod kazoo;
 mod kerberos;
 mod live;
 mod mixed;
+mod pictures;
 mod platforms;
 mod power;
 mod predictions;
@@ -54,6 +55,7 @@ pub const STAGES: &[Stage] = &[
         run: mixed::run_3_9,
     },
     Stage { name: "live", about: "the lab's Live view of a mixed ensemble, and of Apache's", run: live::run },
+    Stage { name: "pictures", about: "texts in the pictures of all lessons, in Chromium", run: pictures::run },
     Stage { name: "kerberos", about: "the feature `kerberos`, with a KDC and the Java client", run: kerberos::run },
     Stage { name: "fuzz", about: "build of the fuzz targets", run: lint::fuzz },
     Stage { name: "platforms", about: "lints of the programs for macOS and Windows", run: lint::platforms },
