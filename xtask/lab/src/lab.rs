@@ -26,7 +26,6 @@ use crate::workspace::{self, demo_build, quick_cargo, read_text, root, target, w
 use crate::{run, toolchain};
 
 const TARGET: &str = "wasm32-unknown-unknown";
-const PROFILE: &str = "web";
 const CODE_FILE: &str = "app_bg.wasm";
 const PROGRAM: &str = "zebu-web";
 const COMPRESSOR: &str = "xtask-brotli";
@@ -121,7 +120,7 @@ pub fn build_quickly(progress: &ProgressLine) -> Result<Files> {
 /// As [`build`].
 pub fn build_for_program(dir: &Path) -> Result<()> {
     let page = page()?;
-    let wasm = compile_for_delivery(&ProgressLine::hidden())?;
+    let wasm = compile_optimised("web-install", &ProgressLine::hidden())?;
     publish(dir, &with_gzip(Parts::read(&wasm, &page)?.folder()?)?)
 }
 
@@ -136,7 +135,7 @@ pub fn build_with(progress: &ProgressLine) -> Result<Lab> {
 fn build_in(dir: &Path, progress: &ProgressLine) -> Result<Lab> {
     let page = page()?;
     let compressor = Running::start(quick_cargo().args(["build", "--package", COMPRESSOR]))?;
-    let wasm = compile_for_delivery(progress)?;
+    let wasm = compile_optimised("web", progress)?;
     let parts = Parts::read(&wasm, &page)?;
     compressor.require_success(progress, COMMAND_TIMEOUT)?;
 
@@ -150,10 +149,10 @@ fn build_in(dir: &Path, progress: &ProgressLine) -> Result<Lab> {
     Ok(Lab { dir: dir.to_owned(), sizes, single_file, single_file_bytes: html.len() })
 }
 
-fn compile_for_delivery(progress: &ProgressLine) -> Result<PathBuf> {
+fn compile_optimised(profile: &str, progress: &ProgressLine) -> Result<PathBuf> {
     let mut build = quick_cargo();
-    build.args(["build", "--package", PROGRAM, "--profile", PROFILE]);
-    compile(build, PROFILE, progress)
+    build.args(["build", "--package", PROGRAM, "--profile", profile]);
+    compile(build, profile, progress)
 }
 
 /// Compiles the program and returns the path of the file. `folder` is that of the command's profile.
