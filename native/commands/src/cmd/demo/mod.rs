@@ -108,7 +108,7 @@ async fn start(args: Args, lab: EmbeddedLab, log: Option<String>) -> Result<Demo
     let mut plan = Plan::new(&args.data, args.http, args.client_ports, firsts)?;
     plan.check_ports()?;
     let lock = plan.lock()?;
-    plan.check_growth()?;
+    plan.check_size()?;
     plan.write()?;
     let listener =
         TcpListener::bind(plan.http).await.map_err(|error| plan::explain_port(plan.http, "--http", &error))?;

@@ -183,24 +183,23 @@ impl Plan {
         }
     }
 
-    /// Checks that the servers of the last start are a majority. Otherwise the new ones would elect a leader without data.
+    /// Checks that the last start had as many servers. With more or fewer, a majority might lack the latest writes.
     ///
     /// # Errors
-    /// A message with the most servers that this data allows.
-    pub fn check_growth(&self) -> Result<(), String> {
+    /// A message with the number of servers that this data has.
+    pub fn check_size(&self) -> Result<(), String> {
         // Before the first start there is no such file.
         let config = self.servers.first().and_then(|server| fs::read_to_string(server.config_file()).ok());
         let before = config.unwrap_or_default().lines().filter(|line| line.starts_with("server.")).count();
-        if before == 0 || self.servers.len() < 2 * before {
+        if before == 0 || before == self.servers.len() {
             return Ok(());
         }
 
         Err(format!(
-            "the data in {} is on {before} servers, which are no majority of {}; give at most {} --client-ports, or \
-             choose another directory with --data DIR",
+            "the data in {} belongs to {before} servers, and {} could lose its latest writes; give {before} ports with \
+             --client-ports, or choose another directory with --data DIR",
             self.data.display(),
-            self.servers.len(),
-            2 * before - 1
+            self.servers.len()
         ))
     }
 
@@ -353,21 +352,21 @@ mod tests {
     }
 
     #[test]
-    fn the_servers_of_the_last_start_must_be_a_majority() {
+    fn data_stays_with_its_number_of_servers() {
         let data = tempfile::tempdir().unwrap();
         let of_size = |servers: u16| {
             let firsts = FirstPorts { quorum: 2888, election: 3888, admin: 8081 };
             Plan::new(data.path(), local(8080), PortRange { first: 1, last: servers }, firsts).unwrap()
         };
-        assert_eq!(of_size(9).check_growth(), Ok(()));
+        assert_eq!(of_size(9).check_size(), Ok(()));
 
-        for (before, most) in [(3, 5), (4, 7), (5, 9), (9, 9), (3, 5)] {
+        for before in 3..=9 {
             of_size(before).write().unwrap();
             for servers in 3..=9 {
-                assert_eq!(of_size(servers).check_growth().is_ok(), servers <= most, "{before} to {servers}");
+                assert_eq!(of_size(servers).check_size().is_ok(), servers == before, "{before} to {servers}");
             }
         }
-        assert!(of_size(7).check_growth().unwrap_err().contains("at most 5 --client-ports"));
+        assert!(of_size(3).check_size().unwrap_err().contains("give 9 ports with --client-ports"));
     }
 
     #[test]
