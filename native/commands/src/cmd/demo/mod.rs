@@ -106,9 +106,9 @@ async fn start(args: Args, lab: EmbeddedLab, log: Option<String>) -> Result<Demo
     let firsts = FirstPorts { quorum: args.quorum_port, election: args.election_port, admin: args.admin_port };
     let files = LabFiles::choose(args.lab, lab)?;
     let mut plan = Plan::new(&args.data, args.http, args.client_ports, firsts)?;
-    plan.check_ports()?;
     let lock = plan.lock()?;
     plan.check_size()?;
+    plan.check_ports()?;
     plan.write()?;
     let listener =
         TcpListener::bind(plan.http).await.map_err(|error| plan::explain_port(plan.http, "--http", &error))?;
