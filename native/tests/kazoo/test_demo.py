@@ -248,6 +248,14 @@ class DemoTest(unittest.TestCase):
         port = int(demo.says("lab ").rpartition(":")[2].strip("/\n"))
         self.assertEqual(self.get(demo, "/", port)[0].status, 200)
 
+    def test_the_admin_page_of_another_program_is_not_printed(self):
+        with socket.create_server(("127.0.0.1", self.ports[4])):
+            demo = self.start()
+            line = demo.says("admin  ")
+        self.assertIn("none for server 1", line)
+        self.assertNotIn(f":{demo.admin}/", line)
+        self.assertIn(f":{demo.admin + 1}/commands", line)
+
     def test_a_folder_that_cannot_be_is_one_clear_line(self):
         file = self.data / "file"
         file.write_text("")

@@ -124,12 +124,13 @@ async fn start(args: Args, lab: EmbeddedLab, log: Option<String>) -> Result<Demo
             say_error!("the web server of the lab failed: {error}");
         }
     });
+    let admin_pages = plan.admin_pages();
     let children = Children::spawn(&plan, log)?;
 
     print(&format!("lab      http://{}/", plan.http));
     print(&format!("live     http://{}/#/live (watch, kill and restart the servers of this demo)", plan.http));
     print(&format!("servers  {}", plan.connect_string()));
-    print(&format!("admin    {}", plan.admin_pages()));
+    print(&format!("admin    {admin_pages}"));
     print(&format!("data     {} (each server's directory has zoo.cfg, zebu.log and version-2)", plan.data.display()));
     print("Press Ctrl-C to stop the servers. The data is kept.");
     let controls = Controls::new(&plan, collector);

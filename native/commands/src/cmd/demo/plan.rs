@@ -136,10 +136,13 @@ impl Plan {
         self.servers.iter().map(|server| server.client.to_string()).collect::<Vec<_>>().join(",")
     }
 
-    /// The URLs of the servers' admin commands.
+    /// The URLs of the servers' admin commands. Call it before they start, while their ports are still free.
     pub fn admin_pages(&self) -> String {
-        let pages = self.servers.iter().map(|server| format!("http://{}/commands", local(server.admin_port)));
-        pages.collect::<Vec<_>>().join(" ")
+        let page = |server: &ServerPlan| match server.free_admin_address() {
+            Ok(_) => format!("http://{}/commands", local(server.admin_port)),
+            Err(_) => format!("(none for server {}: choose a free --admin-port, which Live needs too)", server.id),
+        };
+        self.servers.iter().map(page).collect::<Vec<_>>().join(" ")
     }
 
     /// The addresses that the demo needs, each with the option that sets it.
