@@ -50,7 +50,7 @@ pub struct Args {
     no_contents: bool,
     /// Address on which to serve the web lab. Anyone who can connect to it can see the znodes and session ids, unless
     /// they were read with credentials [default: 127.0.0.1:8080, or 127.0.0.1:8000 with --servers or --data]
-    #[arg(long, value_name = "ADDRESS")]
+    #[arg(long, value_name = "ADDRESS", value_parser = super::demo::http_address)]
     http: Option<SocketAddr>,
     /// Serve the web lab from this directory instead of the built-in copy.
     #[arg(long, value_name = "DIR")]

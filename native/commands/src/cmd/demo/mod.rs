@@ -24,8 +24,8 @@ use crate::lab::servers::{Access, Servers};
 use crate::output::say_error;
 use children::Children;
 use controls::Controls;
-pub use plan::explain_port;
 use plan::{FirstPorts, Plan, PortRange};
+pub use plan::{explain_port, http_address};
 use watch::{Change, Leader};
 use zebu_server::platform::dir_lock::DirLock;
 use zebu_server::platform::signals::{Stop, StopSignals};
@@ -42,7 +42,7 @@ pub struct Args {
     #[arg(long, value_name = "DIR", default_value = "demo-data")]
     data: PathBuf,
     /// Address on which to serve the lab, the web interface of the demo.
-    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8080")]
+    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8080", value_parser = http_address)]
     http: SocketAddr,
     /// Range of 3 to 9 client ports. One server is started for each port.
     #[arg(long, value_name = "FIRST-LAST", default_value = "2181-2183")]

@@ -267,6 +267,14 @@ fn local(port: u16) -> SocketAddr {
     SocketAddr::from((Ipv4Addr::LOCALHOST, port))
 }
 
+/// Reads the value of `--http`.
+///
+/// # Errors
+/// It is no IP address with a port.
+pub fn http_address(text: &str) -> Result<SocketAddr, &'static str> {
+    text.parse().map_err(|_| "expected an IP address and a port, such as 127.0.0.1:8080")
+}
+
 /// Why the demo can't listen on an address, and what to do.
 pub fn explain_port(address: SocketAddr, option: &str, error: &io::Error) -> String {
     match error.kind() {
