@@ -8,9 +8,8 @@ use std::process::{Command, ExitCode};
 fn main() -> ExitCode {
     let args: Vec<OsString> = env::args_os().skip(1).collect();
     let is_demo = args.first().is_some_and(|command| command == "demo");
-    let wants_help = args.iter().any(|arg| arg == "--help" || arg == "-h");
     // Without `--package`, the libraries have the same features as in the tests, and are compiled once for both.
-    let program = if is_demo && !wants_help { "--package=xtask-lab" } else { "--bin=xtask" };
+    let program = if is_demo { "--package=xtask-lab" } else { "--bin=xtask" };
 
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or("cargo".into()));
     cargo.args(["run", program, "--"]).args(args);

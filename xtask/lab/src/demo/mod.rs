@@ -12,7 +12,7 @@ use std::{fs, io, thread};
 
 use anyhow::{Context, Result};
 
-use crate::output::say_error;
+use crate::output::{say, say_error};
 use crate::progress::ProgressLine;
 use crate::workspace::{demo_build, root, target};
 use crate::{lab, run};
@@ -30,6 +30,11 @@ const SHARED_SECONDS: usize = 200;
 /// # Errors
 /// An option is wrong, a port is in use, a build fails, or the server can't be started.
 pub fn run(arguments: &[String]) -> Result<ExitCode> {
+    if let Some(help) = options::help(arguments) {
+        say!("{help}");
+        return Ok(ExitCode::SUCCESS);
+    }
+
     let options = Options::read(arguments)?;
     let address = options.lab_address;
     let early_server = EarlyServer::start(address)?;

@@ -6,10 +6,10 @@ use std::ops::RangeInclusive;
 
 use anyhow::{Context, Result, bail, ensure};
 
-/// Each option takes a value. The ports have the defaults of `zebu demo`.
+/// The options of `zebu demo`, with their defaults. Each takes a value.
 const DEFAULTS: [(&str, &str); 7] = [
-    ("--data", ""),
-    ("--log", ""),
+    ("--data", "demo-data"),
+    ("--log", "info"),
     ("--http", "127.0.0.1:8080"),
     ("--client-ports", "2181-2183"),
     ("--quorum-port", "2888"),
@@ -74,6 +74,17 @@ impl Options {
     }
 }
 
+/// The answer to `--help`, if the arguments ask for it.
+pub fn help(words: &[String]) -> Option<String> {
+    words.iter().find(|word| *word == "--help" || *word == "-h")?;
+
+    let options = DEFAULTS.map(|(name, default)| format!("  {name} {default}")).join("\n");
+    Some(format!(
+        "Build the lab and three servers, and run them until Ctrl-C.\n\nOptions, with their defaults:\n{options}\n\n\
+         Each client port gets a server. For the other ports, each server takes the next number."
+    ))
+}
+
 fn values(words: &[String]) -> Result<BTreeMap<&str, &str>> {
     let names = DEFAULTS.map(|(name, _)| name);
     let mut values = BTreeMap::new();
@@ -129,6 +140,12 @@ mod tests {
         assert_eq!(read(""), "127.0.0.1:8080");
         assert_eq!(read("--data a=b --http 0.0.0.0:80"), "0.0.0.0:80");
         assert_eq!(read("--http=[::1]:9000 --admin-port=9001"), "[::1]:9000");
+    }
+
+    #[test]
+    fn help_is_given_only_on_request() {
+        assert_eq!(help(&["--data".into(), "help".into()]), None);
+        assert!(help(&["--bogus".into(), "-h".into()]).unwrap().contains("--client-ports 2181-2183"));
     }
 
     #[test]
