@@ -6,6 +6,7 @@
 mod client;
 mod cmd;
 mod lab;
+mod missing_command;
 mod output;
 
 use std::process::ExitCode;
@@ -112,9 +113,21 @@ pub fn main(build: Build) -> ExitCode {
     zebu_server::platform::process::run_main(move || run(build))
 }
 
+/// Ends the process after a mistake, or after printing the help.
+fn parse_arguments() -> Cli {
+    Cli::try_parse_from(cmd::cli::zkcli_options::translate(std::env::args_os())).unwrap_or_else(|error| {
+        if !cfg!(feature = "tools")
+            && let Some(advice) = missing_command::advice(&error)
+        {
+            Cli::command().error(error.kind(), advice).exit();
+        }
+        error.exit()
+    })
+}
+
 fn run(build: Build) -> ExitCode {
     build.commit.into_iter().for_each(version::set_commit);
-    let cli = Cli::parse_from(cmd::cli::zkcli_options::translate(std::env::args_os()));
+    let cli = parse_arguments();
     if !cli.command.handles_signals()
         && let Err(error) = zebu_server::platform::signals::end_like_other_processes()
     {
