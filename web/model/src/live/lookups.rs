@@ -161,6 +161,8 @@ pub fn escaped(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use zebu_core::id::{Epoch, ServerId};
+    use zebu_live::incidents::{Entry, Event, Incident, Writes};
 
     #[test]
     fn one_question_is_under_way_at_a_time_and_an_unwanted_answer_is_dropped() {
@@ -175,5 +177,31 @@ mod tests {
 
         assert_eq!((lookups.due(topic, None, 7000.0), &lookups.applications), (None, &None));
         assert_eq!(escaped("/a b&锁"), "/a%20b%26%e9%94%81");
+    }
+
+    #[test]
+    fn a_missing_leader_is_known_only_until_the_answer_about_the_election() {
+        let server = ServerId(1);
+        let with = |kind| {
+            let first = Entry { at_ms: 0, since_ms: None, server, is_sampled: false, event: Event::Started };
+            let incident = Incident {
+                kind,
+                from_ms: 0,
+                to_ms: None,
+                first,
+                parts: Vec::new(),
+                writes: Writes::Unknown,
+                least_ms: None,
+                sessions: Vec::new(),
+                expired: 0,
+                first_expiry_ms: None,
+            };
+            let chronicle = Chronicle { incidents: vec![incident], ..Chronicle::default() };
+            Lookups { incidents: Some(Ok(Rc::new(chronicle))), ..Lookups::default() }
+        };
+
+        assert!(!Lookups::default().has_no_leader());
+        assert!(with(Kind::NoLeader).has_no_leader());
+        assert!(!with(Kind::Election { leader: server, epoch: Epoch(2) }).has_no_leader());
     }
 }
