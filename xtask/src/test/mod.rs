@@ -1,5 +1,6 @@
 //! `cargo xtask test`: runs the tests in two tiers. The first tries every part once; the second has the rest.
 
+mod demo_options;
 mod processes;
 mod quick;
 
@@ -76,6 +77,7 @@ const SECOND_TIER: &[Group<'_>] = &[
                 about: "examples in the API documentation, and example programs",
                 run: rust_tests::doc,
             },
+            Stage { name: "demo-options", about: "xtask's copy of the demo's options", run: demo_options::compare },
             Stage { name: "slow", about: "the slow Rust tests", run: rust_tests::slow },
         ],
         beside: &[Stage { name: "lab", about: "build and size of the lab as it is delivered", run: lab }],

@@ -17,6 +17,7 @@ use crate::progress::ProgressLine;
 use crate::workspace::{demo_build, root, target};
 use crate::{lab, run};
 use early_server::EarlyServer;
+pub use options::DEFAULTS;
 use options::Options;
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(3600);

@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 use anyhow::{Context, Result, bail, ensure};
 
 /// The options of `zebu demo`, with their defaults. Each takes a value.
-const DEFAULTS: [(&str, &str); 7] = [
+pub const DEFAULTS: [(&str, &str); 7] = [
     ("--data", "demo-data"),
     ("--log", "info"),
     ("--http", "127.0.0.1:8080"),
