@@ -2,7 +2,7 @@
 // of its buttons and the text version of its stage.
 
 import { createServer } from 'node:http';
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { extname, join, normalize } from 'node:path';
@@ -51,7 +51,7 @@ export function launch() {
   // Node sends SIGTERM to a test file that takes too long. Playwright catches it and doesn't exit.
   process.once('SIGTERM', () => process.exit(1));
   return chromium.launch({
-    executablePath: process.env.ZEBU_CHROMIUM ?? '/usr/bin/chromium',
+    executablePath: process.env.ZEBU_CHROMIUM ?? ['/usr/bin/chromium-headless-shell', '/usr/bin/chromium'].find(existsSync),
     args: ['--no-sandbox', '--disable-gpu', '--disable-quic', '--disable-dev-shm-usage', '--disable-background-networking'],
   });
 }

@@ -39,6 +39,10 @@ pub fn linux() -> Result<(), Unavailable> {
     if cfg!(target_os = "linux") { Ok(()) } else { Err(Unavailable("this needs Linux".into())) }
 }
 
+/// Chromium without its own user interface. The whole browser draws a window for each page, even if it is headless,
+/// which is a third of the CPU time of the browser tests.
+const HEADLESS_SHELL: &str = "chromium-headless-shell";
+
 /// Finds Chromium for the browser tests: `ZEBU_CHROMIUM`, or a browser on the PATH. Otherwise installs Debian's package.
 ///
 /// # Errors
@@ -47,12 +51,13 @@ pub fn chromium(progress: &ProgressLine) -> Result<PathBuf> {
     if let Some(named) = std::env::var_os("ZEBU_CHROMIUM") {
         return Ok(named.into());
     }
-    let names = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
+    let names = [HEADLESS_SHELL, "chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
     if let Some(found) = names.into_iter().find_map(on_path) {
         return Ok(found);
     }
-    apt_install(&["chromium"], progress)?;
-    on_path("chromium").context("chromium was installed but is not on the PATH; set ZEBU_CHROMIUM to its path")
+
+    apt_install(&[HEADLESS_SHELL], progress)?;
+    on_path(HEADLESS_SHELL).context("Chromium was installed but is not on the PATH; set ZEBU_CHROMIUM to its path")
 }
 
 /// The Python of a virtual environment that contains kazoo.
