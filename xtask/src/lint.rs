@@ -189,7 +189,6 @@ pub fn platforms(progress: &ProgressLine) -> Result<Outcome> {
 /// Cargo can't be started.
 pub fn rustdoc(progress: &ProgressLine) -> Result<Outcome> {
     let mut command = quick_cargo();
-    // With the whole workspace, most dependencies have the features with which Clippy has checked them.
     command.arg("doc").args(NATIVE_CRATES).args(["--lib", "--no-deps", "--keep-going"]);
     let mut pages = quick_cargo();
     pages.args(["doc", "-pzebu-web", "--no-deps", "--target", "wasm32-unknown-unknown"]);

@@ -1,4 +1,4 @@
-//! Simulations with random faults. Each tier of tests has its own seeds, and `compat` runs many more.
+//! Simulations with random faults. The tests run the first seeds of each mode, and `compat` runs many more.
 
 use std::path::Path;
 use std::process::Command;
@@ -16,11 +16,8 @@ use crate::workspace::root;
 /// The time limit of a command. Only a command that hangs takes so long.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(3600);
 
-/// The number of seeds of each mode in the first tier.
+/// The number of seeds of each mode in the tests.
 const FIRST_SEEDS: u64 = 200;
-
-/// The number of further seeds of each mode in the second tier.
-const FURTHER_SEEDS: u64 = 300;
 
 /// The number of seeds of all modes together in `compat`, unless `ZEBU_SIM_SEEDS` is set.
 const MANY_SEEDS: u64 = 12_000;
@@ -44,11 +41,11 @@ const BUGS: [&str; 3] = ["commit-without-quorum", "ack-before-sync", "ignore-epo
 /// Runs the first seeds of each mode, and checks that the simulator detects known bugs.
 pub fn first_seeds(progress: &ProgressLine) -> Result<Outcome> {
     let zebu = program::for_tests(progress)?;
-    let mut outcome = each_mode(&zebu, 1, FIRST_SEEDS, progress)?;
+    let mut outcome = each_mode(&zebu, FIRST_SEEDS, progress)?;
 
     for bug in BUGS {
         // The Rust tests reduce a run with each bug.
-        let run = simulate(&zebu, 1, BUG_SEEDS, &["--break", bug, "--no-reduce"], progress)?;
+        let run = simulate(&zebu, BUG_SEEDS, &["--break", bug, "--no-reduce"], progress)?;
         let found = !run.status.success() && run.output.contains("breaks a rule");
         outcome.count = outcome.count + Count::check(found);
         if !found {
@@ -58,31 +55,26 @@ pub fn first_seeds(progress: &ProgressLine) -> Result<Outcome> {
     Ok(outcome)
 }
 
-/// Runs the seeds after those of [`first_seeds`].
-pub fn further_seeds(progress: &ProgressLine) -> Result<Outcome> {
-    each_mode(&program::with_lab(progress)?, FIRST_SEEDS + 1, FURTHER_SEEDS, progress)
-}
-
 /// Runs many seeds, for which the program should be optimised.
 pub fn many_seeds(zebu: &Path, progress: &ProgressLine) -> Result<Outcome> {
     let seeds = match std::env::var("ZEBU_SIM_SEEDS") {
         Ok(text) => text.parse().context("ZEBU_SIM_SEEDS must be a number")?,
         Err(_) => MANY_SEEDS,
     };
-    each_mode(zebu, 1, seeds.div_ceil(MODES.len() as u64), progress)
+    each_mode(zebu, seeds.div_ceil(MODES.len() as u64), progress)
 }
 
-fn each_mode(zebu: &Path, first: u64, seeds: u64, progress: &ProgressLine) -> Result<Outcome> {
+fn each_mode(zebu: &Path, seeds: u64, progress: &ProgressLine) -> Result<Outcome> {
     let mut outcome = Outcome::default();
     for options in MODES {
-        outcome.add(Outcome::check(simulate(zebu, first, seeds, options, progress)?));
+        outcome.add(Outcome::check(simulate(zebu, seeds, options, progress)?));
     }
     Ok(outcome)
 }
 
-fn simulate(zebu: &Path, first: u64, seeds: u64, options: &[&str], progress: &ProgressLine) -> Result<Finished> {
+fn simulate(zebu: &Path, seeds: u64, options: &[&str], progress: &ProgressLine) -> Result<Finished> {
     progress.show(&format!("{seeds} seeds {}", options.join(" ")));
     let mut command = Command::new(zebu);
-    command.current_dir(root()).args(["sim", "--from", &first.to_string(), "--seeds", &seeds.to_string()]);
+    command.current_dir(root()).args(["sim", "--seeds", &seeds.to_string()]);
     run::capture(command.args(options), progress, COMMAND_TIMEOUT)
 }

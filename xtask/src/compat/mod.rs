@@ -39,6 +39,7 @@ pub const COMMAND_TIMEOUT: Duration = Duration::from_secs(3600);
 /// All stages in the order in which they run.
 pub const STAGES: &[Stage] = &[
     Stage { name: "api", about: "public items of the libraries, compared with the last release", run: api::run },
+    Stage { name: "rustdoc", about: "build of the API documentation", run: lint::rustdoc },
     Stage { name: "clients", about: "client libraries for Node and Rust", run: clients::both },
     Stage { name: "cli_mt", about: "shell of the C client", run: shells::cli_mt },
     Stage { name: "zkcli", about: "shell of the Java client", run: shells::zkcli },

@@ -137,9 +137,7 @@ const LINTS: &[Stage] = &[
     },
     Stage { name: "clippy", about: "lints of all native crates and tests", run: lint::clippy },
     Stage { name: "clippy-wasm", about: "lints of core and lab, compiled for the browser", run: lint::clippy_wasm },
-    Stage { name: "rustdoc", about: "build of the API documentation", run: lint::rustdoc },
     Stage { name: "no-std", about: "build of the core without an operating system", run: lint::no_std },
-    Stage { name: "sim", about: "further simulations with random faults", run: sim::further_seeds },
 ];
 
 /// The stages of `--quick`.
