@@ -83,8 +83,25 @@ impl Args {
 pub struct Group<'a> {
     /// They run one after the other. A failure doesn't stop the later ones.
     pub stages: &'a [Stage],
-    /// So do these, at the same time as the others. They use the cores that those leave idle.
+    /// So do these, at the same time as the others.
     pub beside: &'a [Stage],
+    /// The priority of the stages in `beside`.
+    pub priority: Priority,
+}
+
+/// How much of the processor a stage gets while others need it too.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Priority {
+    /// Only what the others leave idle.
+    Low,
+    Normal,
+}
+
+impl<'a> Group<'a> {
+    /// Stages that have the machine to themselves.
+    pub const fn alone(stages: &'a [Stage]) -> Self {
+        Group { stages, beside: &[], priority: Priority::Normal }
+    }
 }
 
 /// The stages of a command.
@@ -104,7 +121,7 @@ type StageResult = (&'static str, Result<Count>);
 /// # Errors
 /// As [`Plan::run`].
 pub fn run(command: &str, stages: &[Stage], args: &Args) -> Result<ExitCode> {
-    Plan { command, groups: &[Group { stages, beside: &[] }], may_skip: false }.run(args)
+    Plan { command, groups: &[Group::alone(stages)], may_skip: false }.run(args)
 }
 
 impl Plan<'_> {
@@ -138,7 +155,7 @@ impl Plan<'_> {
 
         thread::scope(|scope| {
             let others = scope.spawn(move || {
-                if !is_only_line {
+                if !is_only_line && group.priority == Priority::Low {
                     lower_priority();
                 }
                 beside.map(|stage| self.run_stage(stage, is_only_line)).collect::<Vec<_>>()
@@ -209,8 +226,8 @@ mod tests {
         let exit_code = |run, may_skip| {
             let stages = &[Stage { name: "a", about: "", run }];
             let run = |group| Plan { command: "test", groups: &[group], may_skip }.run(&args).unwrap();
-            let as_main = run(Group { stages, beside: &[] });
-            assert_eq!(run(Group { stages: &[], beside: stages }), as_main);
+            let as_main = run(Group::alone(stages));
+            assert_eq!(run(Group { stages: &[], beside: stages, priority: Priority::Low }), as_main);
             as_main
         };
         let unavailable: fn(&ProgressLine) -> Result<Outcome> = |_| Err(Unavailable("no browser".into()).into());

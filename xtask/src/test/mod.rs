@@ -11,7 +11,7 @@ use anyhow::Result;
 
 use crate::count::Count;
 use crate::progress::ProgressLine;
-use crate::stage::{self, Group, Outcome, Plan, Stage};
+use crate::stage::{self, Group, Outcome, Plan, Priority, Stage};
 use crate::{compat, layers, lint, package, program, rust_tests, setup, sim};
 
 /// The time limit of a command. Only a command that hangs takes so long.
@@ -40,6 +40,7 @@ const FIRST_TIER: &[Group<'_>] = &[
             REFERENCES,
             LAYERS,
         ],
+        priority: Priority::Low,
     },
     // Cargo runs one build at a time, so `unit` begins when the lab is compiled.
     Group {
@@ -57,15 +58,13 @@ const FIRST_TIER: &[Group<'_>] = &[
             Stage { name: "unit", about: "unit, scenario and property tests", run: rust_tests::unit },
         ],
         beside: &[Stage { name: "demo-lab", about: "build of the demo's lab", run: demo_lab }],
+        priority: Priority::Low,
     },
-    Group {
-        stages: &[Stage {
-            name: "pages",
-            about: "each page of that lab in Chromium",
-            run: |p| on_linux(processes::pages, p),
-        }],
-        beside: &[],
-    },
+    Group::alone(&[Stage {
+        name: "pages",
+        about: "each page of that lab in Chromium",
+        run: |p| on_linux(processes::pages, p),
+    }]),
 ];
 
 /// What `--all` adds.
@@ -81,27 +80,23 @@ const SECOND_TIER: &[Group<'_>] = &[
             Stage { name: "slow", about: "the slow Rust tests", run: rust_tests::slow },
         ],
         beside: &[Stage { name: "lab", about: "build and size of the lab as it is delivered", run: lab }],
+        // Most of that build uses one core. If it waited for the tests, the other cores would then be idle.
+        priority: Priority::Normal,
     },
-    Group {
-        stages: &[Stage { name: "program", about: "build of the program with that lab", run: program_with_lab }],
-        beside: &[],
-    },
-    Group { stages: PROCESSES, beside: LINTS },
-    Group {
-        stages: &[
-            Stage {
-                name: "kazoo-alone",
-                about: "the tests with kazoo that need an idle machine",
-                run: |p| on_linux(processes::kazoo_alone, p),
-            },
-            Stage {
-                name: "browser-live",
-                about: "Live with real servers, in Chromium",
-                run: |p| on_linux(processes::browser_live, p),
-            },
-        ],
-        beside: &[],
-    },
+    Group::alone(&[Stage { name: "program", about: "build of the program with that lab", run: program_with_lab }]),
+    Group { stages: PROCESSES, beside: LINTS, priority: Priority::Low },
+    Group::alone(&[
+        Stage {
+            name: "kazoo-alone",
+            about: "the tests with kazoo that need an idle machine",
+            run: |p| on_linux(processes::kazoo_alone, p),
+        },
+        Stage {
+            name: "browser-live",
+            about: "Live with real servers, in Chromium",
+            run: |p| on_linux(processes::browser_live, p),
+        },
+    ]),
 ];
 
 /// These often wait for a timeout.
@@ -175,7 +170,7 @@ pub struct Args {
 /// `--only` names an unknown stage.
 pub fn run(args: &Args) -> Result<ExitCode> {
     let groups = if args.quick {
-        vec![Group { stages: QUICK, beside: &[] }]
+        vec![Group::alone(QUICK)]
     } else if args.rest {
         SECOND_TIER.to_vec()
     } else if args.all || args.stages.names_stages() {
