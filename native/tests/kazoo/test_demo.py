@@ -191,6 +191,19 @@ class DemoTest(unittest.TestCase):
         client.retry(client.ensure_path, "/after")
         self.assertIsNone(demo.process.poll())
 
+    def test_the_lab_stays_when_all_servers_were_killed_by_hand(self):
+        demo = self.start()
+        demo.says("kills the leader")
+        children = subprocess.check_output(["pgrep", "-P", str(demo.process.pid)], text=True).split()
+        for pid in children:
+            os.kill(int(pid), signal.SIGKILL)
+            demo.says(f"(pid {pid}) was")
+        self.assertEqual(self.get(demo, "/")[0].status, 200)
+
+        demo.process.send_signal(signal.SIGINT)
+        code, said = demo.ended()
+        self.assertEqual((len(children), code), (3, 0), said)
+
     def test_the_lab_is_served_as_a_browser_wants_it(self):
         demo = self.start()
         demo.says("http://")

@@ -21,7 +21,7 @@ pub struct Ended {
     /// What happened, as a line for the user.
     pub line: String,
     /// Whether it was the last one, and was not killed in the lab, where it can be restarted.
-    pub ends_demo: bool,
+    pub was_last: bool,
 }
 
 /// The running servers.
@@ -114,7 +114,7 @@ impl Children {
             Some(server) if server.is_killed_in_lab => {
                 return Ended {
                     line: format!("server {id} (pid {}) was killed in the lab", server.pid),
-                    ends_demo: false,
+                    was_last: false,
                 };
             }
             Some(server) => format!(
@@ -126,7 +126,7 @@ impl Children {
             ),
             None => format!("server {id} {how}"),
         };
-        Ended { line, ends_demo: self.running.is_empty() }
+        Ended { line, was_last: self.running.is_empty() }
     }
 
     /// Asks all servers to stop, and kills those that haven't ended in time. Returns the ids of the killed ones.

@@ -178,7 +178,8 @@ impl Demo {
                 }
                 ended = self.children.next_end() => {
                     print(&ended.line);
-                    if ended.ends_demo {
+                    // Once the servers have worked, they can be restarted, and some may run outside the demo.
+                    if ended.was_last && !self.is_introduced {
                         return fail("all servers have exited; see the lines above for the reasons");
                     }
                 }
