@@ -19,11 +19,13 @@ from ensemble import PATIENCE, end_with_parent, free_ports, wait_for
 class Demo:
     """A running `zebu demo` and what it has printed so far."""
 
-    def __init__(self, data, ports, *options):
+    def __init__(self, data, ports, *options, hangup="--default-signal=HUP"):
         self.http, self.client_ports, quorum, election, self.admin = ports
         self.lines = []
         self.process = subprocess.Popen(
             [
+                "env",
+                hangup,
                 os.environ["ZEBU"],
                 "demo",
                 f"--data={data}",
@@ -162,6 +164,15 @@ class DemoTest(unittest.TestCase):
         for port in range(demo.client_ports, demo.client_ports + 3):
             with self.assertRaises(OSError):
                 socket.create_connection(("127.0.0.1", port), timeout=5)
+
+    def test_a_demo_under_nohup_goes_on(self):
+        demo = Demo(self.data, self.ports, hangup="--ignore-signal=HUP")
+        self.addCleanup(demo.end)
+        demo.says("Press Ctrl-C")
+        demo.process.send_signal(signal.SIGHUP)
+        self.client(demo).create("/after")
+        self.assertEqual(self.get(demo, "/")[0].status, 200)
+        self.assertNotIn("stopping", "".join(demo.lines))
 
     def test_the_servers_end_with_a_demo_that_is_killed(self):
         demo = self.start()

@@ -84,14 +84,11 @@ impl StopSignals {
         Ok(StopSignals { interrupt, terminate, hangup: None })
     }
 
-    /// Also handles the closing of the terminal.
-    pub fn with_hangup() -> io::Result<StopSignals> {
-        Ok(StopSignals { hangup: Some(signal(SignalKind::hangup())?), ..StopSignals::new()? })
-    }
-
     /// Also handles SIGHUP if that is known to end the process otherwise. So `nohup` keeps its effect.
     pub fn with_fatal_hangup() -> io::Result<StopSignals> {
-        if ignores_hangup() == Some(false) { StopSignals::with_hangup() } else { StopSignals::new() }
+        let is_fatal = ignores_hangup() == Some(false);
+        let hangup = is_fatal.then(|| signal(SignalKind::hangup())).transpose()?;
+        Ok(StopSignals { hangup, ..StopSignals::new()? })
     }
 
     /// Only logs SIGHUP, which tools send to make a service reload its files.
@@ -133,11 +130,6 @@ impl StopSignals {
     }
 
     /// The same as `new`, since a process can't outlive its console.
-    pub fn with_hangup() -> io::Result<StopSignals> {
-        StopSignals::new()
-    }
-
-    /// The same as `new`.
     pub fn with_fatal_hangup() -> io::Result<StopSignals> {
         StopSignals::new()
     }

@@ -114,7 +114,8 @@ async fn start(args: Args, lab: EmbeddedLab, log: Option<String>) -> Result<Demo
         TcpListener::bind(plan.http).await.map_err(|error| plan::explain_port(plan.http, "--http", &error))?;
     // With port 0, the system has chosen one.
     plan.http = listener.local_addr().map_err(|error| plan::explain_port(plan.http, "--http", &error))?;
-    let signals = StopSignals::with_hangup().map_err(|error| format!("can't install a signal handler: {error}"))?;
+    let signals =
+        StopSignals::with_fatal_hangup().map_err(|error| format!("can't install a signal handler: {error}"))?;
 
     let collector = Collector::start();
     let (sender, orders) = mpsc::channel(16);
