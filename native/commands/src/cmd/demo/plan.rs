@@ -18,6 +18,9 @@ use crate::cmd::init::escape;
 /// Free space that each server needs for its log and snapshots.
 const MIB_FOR_EACH_SERVER: u64 = 128;
 
+/// The most servers that a demo can have.
+const MAX_SERVERS: u16 = 9;
+
 /// Client ports, one for each server: `2181-2183`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PortRange {
@@ -35,7 +38,7 @@ impl FromStr for PortRange {
         let port = |part: &str| part.trim().parse::<u16>().ok().filter(|port| *port > 0).ok_or_else(wrong);
         let range = Self { first: port(first)?, last: port(last)? };
         let servers = range.last.checked_sub(range.first).ok_or_else(wrong)?;
-        if (2..=8).contains(&servers) { Ok(range) } else { Err(wrong()) }
+        if (2..MAX_SERVERS).contains(&servers) { Ok(range) } else { Err(wrong()) }
     }
 }
 
@@ -114,7 +117,7 @@ impl Plan {
             servers.push(ServerPlan {
                 id,
                 client: SocketAddr::from((Ipv4Addr::LOCALHOST, client)),
-                dir: data.join(format!("server{id}")),
+                dir: server_dir(&data, id),
                 quorum_port: nth(firsts.quorum, "--quorum-port", index)?,
                 election_port: nth(firsts.election, "--election-port", index)?,
                 admin_port: nth(firsts.admin, "--admin-port", index)?,
@@ -191,8 +194,9 @@ impl Plan {
     /// # Errors
     /// A message with the number of servers that this data has.
     pub fn check_size(&self) -> Result<(), String> {
-        // Before the first start there is no such file.
-        let config = self.servers.first().and_then(|server| fs::read_to_string(server.config_file()).ok());
+        // Before the first start there is no such file. Later, people delete a server's directory to see it catch up.
+        let mut files = (1..=MAX_SERVERS).map(|id| server_dir(&self.data, id).join("zoo.cfg"));
+        let config = files.find_map(|file| fs::read_to_string(file).ok());
         let before = config.unwrap_or_default().lines().filter(|line| line.starts_with("server.")).count();
         if before == 0 || before == self.servers.len() {
             return Ok(());
@@ -261,6 +265,10 @@ impl Plan {
         }
         text
     }
+}
+
+fn server_dir(data: &Path, id: u16) -> PathBuf {
+    data.join(format!("server{id}"))
 }
 
 fn local(port: u16) -> SocketAddr {
@@ -378,6 +386,11 @@ mod tests {
             }
         }
         assert!(of_size(3).check_size().unwrap_err().contains("give 9 ports with --client-ports"));
+
+        for deleted in 1..MAX_SERVERS {
+            fs::remove_dir_all(server_dir(data.path(), deleted)).unwrap();
+            assert!(of_size(3).check_size().is_err() && of_size(9).check_size().is_ok(), "without {deleted}");
+        }
     }
 
     #[test]
