@@ -127,6 +127,7 @@ async fn serve(mut args: Args, lab: EmbeddedLab) -> Result<(), Box<dyn Error>> {
     };
     let page = if matches!(live, Live::Off) { "" } else { "#/live" };
     let query = key.as_ref().map(|key| format!("?key={key}")).unwrap_or_default();
+    files.warn_if_missing();
     say!("The lab is at http://{}/{query}{page}\nPress Ctrl-C to stop.", listener.local_addr()?);
     Ok(routes::serve(listener, files, live, key).await?)
 }

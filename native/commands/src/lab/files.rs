@@ -15,6 +15,8 @@ use rust_embed::EmbeddedFile;
 use rust_embed::utils::read_file_from_fs;
 use std::path::{Component, Path, PathBuf};
 
+use crate::output::say_error;
+
 /// Finds a file of the lab that the program contains.
 pub type EmbeddedLab = fn(&str) -> Option<EmbeddedFile>;
 
@@ -43,6 +45,16 @@ impl LabFiles {
         }
     }
 
+    /// Tells the user if there is no page to show. The routes for programs work without one.
+    pub fn warn_if_missing(&self) {
+        if self.get(PAGE).is_none() {
+            say_error!(
+                "This zebu was compiled without the lab. Give it a folder with --lab: `cargo xtask demo` builds one \
+                 into target/demo-lab, and `cargo xtask lab` into dist."
+            );
+        }
+    }
+
     fn get(&self, name: &str) -> Option<EmbeddedFile> {
         match self {
             LabFiles::Embedded(find) => find(name),
@@ -59,8 +71,7 @@ const PAGE: &str = "index.html";
 
 /// The page that is shown if the binary was compiled without the lab.
 const NOT_BUILT: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Zebu</title>\
-    <p>This <code>zebu</code> was compiled without the lab. Start the demo with <code>cargo xtask demo</code>, \
-    or run <code>cargo xtask lab</code> and then compile Zebu again.</p></html>";
+    <p>This <code>zebu</code> was compiled without the lab. The terminal shows how to get one.</p></html>";
 
 /// The page that is shown if the lab was removed from its folder.
 const REMOVED: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Zebu</title>\

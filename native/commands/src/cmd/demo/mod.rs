@@ -117,6 +117,7 @@ async fn start(args: Args, lab: EmbeddedLab, log: Option<String>) -> Result<Demo
     let signals =
         StopSignals::with_fatal_hangup().map_err(|error| format!("can't install a signal handler: {error}"))?;
 
+    files.warn_if_missing();
     let collector = Collector::start();
     let (sender, orders) = mpsc::channel(16);
     let live = Live::of(watch_servers(&plan, collector.clone()), Some(sender));
