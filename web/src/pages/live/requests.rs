@@ -15,6 +15,9 @@ use zebu_lab_model::state::live::{Connection, Live};
 /// Milliseconds between a failed request and the next one.
 const RETRY_MS: u32 = 1000;
 
+/// `zebu` answers a request for steps within a second. After so many milliseconds, it counts as silent.
+const MAX_SILENCE_MS: u32 = 10_000;
+
 /// The response to a request for the steps from a position.
 pub struct Polled {
     from: u64,
@@ -26,11 +29,13 @@ pub struct Requests {
     send: Dispatch,
     polled: Callback<Polled>,
     is_polling: bool,
+    /// Reports that the request takes too long, unless it is dropped first.
+    silence: Option<Timeout>,
 }
 
 impl Requests {
     pub fn new(send: Dispatch, polled: Callback<Polled>) -> Requests {
-        Requests { send, polled, is_polling: false }
+        Requests { send, polled, is_polling: false, silence: None }
     }
 
     /// Sends the commands that wait, and asks for answers and more steps.
@@ -56,6 +61,7 @@ impl Requests {
     /// The action for a response, unless the page wants other steps by now.
     pub fn receive(&mut self, Polled { from, result }: Polled, state: &State) -> Option<Action> {
         self.is_polling = false;
+        self.silence = None;
         let is_wanted = state.live().and_then(Live::wanted) == Some(from);
 
         let action = match result {
@@ -85,6 +91,12 @@ impl Requests {
     fn poll(&mut self, live: &Live) {
         let Some(from) = live.wanted().filter(|_| !self.is_polling) else { return };
         self.is_polling = true;
+
+        // A suspended process keeps its connections, and the page would show its last health as the present one.
+        if live.is_connected() {
+            let send = self.send.clone();
+            self.silence = Some(Timeout::new(MAX_SILENCE_MS, move || send.emit(Action::Live(LiveAction::Unanswered))));
+        }
 
         let done = self.polled.reform(move |result| Polled { from, result });
         let ask = move || browser::live::request(&format!("live/events?from={from}"), None, done);
