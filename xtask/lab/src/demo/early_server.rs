@@ -27,10 +27,13 @@ const PAGE: &str = "index.html";
 const WAITING: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Zebu</title>\
     <meta name=\"viewport\" content=\"width=device-width\"><meta name=\"color-scheme\" content=\"light dark\">\
     <body style=\"font: 1.25rem/1.5 system-ui; max-width: 36em; margin: 20vh auto; padding: 1em\">\
-    <p>The lab is being built. It opens here when it is ready. The terminal shows the progress.</p>\
-    <p lang=\"zh-CN\">实验室正在构建，完成后会在这里打开。终端里可以看到进度。</p>\
-    <script>setInterval(() => fetch(location.href, { method: 'HEAD' })\
-    .then((answer) => answer.status !== 202 && location.reload(), () => {}), 1000)</script></html>";
+    <div id=\"building\"><p>The lab is being built. It opens here when it is ready. The terminal shows the progress.</p>\
+    <p lang=\"zh-CN\">实验室正在构建，完成后会在这里打开。终端里可以看到进度。</p></div>\
+    <div id=\"stopped\" hidden><p>The build has stopped. The terminal shows why. Run the command again to continue.</p>\
+    <p lang=\"zh-CN\">构建已停止，终端里可以看到原因。再次运行该命令即可继续。</p></div>\
+    <script>const show = (runs) => { building.hidden = !runs; stopped.hidden = runs; };\
+    setInterval(() => fetch(location.href, { method: 'HEAD' })\
+    .then((answer) => (answer.status === 202 ? show(true) : location.reload()), () => show(false)), 1000)</script></html>";
 
 /// A running server.
 pub struct EarlyServer {
