@@ -10,8 +10,8 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 
 use crate::progress::ProgressLine;
-use crate::run;
 use crate::workspace::{self, cargo, empty, read_text, root, target, walk};
+use crate::{run, setup};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
 
@@ -35,6 +35,7 @@ const BUNDLED: [(&str, &str); 8] = [
 /// # Errors
 /// Cargo fails, a file can't be copied, or a crate is too large.
 pub fn build(progress: &ProgressLine) -> Result<Vec<PathBuf>> {
+    setup::git_clone()?;
     let out = empty(&target().join("crates"))?;
     let source = out.join("source");
     copy_source(&source)?;

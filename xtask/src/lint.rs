@@ -33,6 +33,7 @@ pub fn fmt(progress: &ProgressLine) -> Result<Outcome> {
 /// # Errors
 /// Git can't list the files.
 pub fn references(_: &ProgressLine) -> Result<Outcome> {
+    setup::git_clone()?;
     let repository = Repository::new(workspace::files()?, |file| fs::read_to_string(root().join(file)).ok());
     let problems = repository.problems();
     let output = problems.iter().map(|problem| format!("{problem}\n")).collect();

@@ -39,6 +39,14 @@ pub fn linux() -> Result<(), Unavailable> {
     if cfg!(target_os = "linux") { Ok(()) } else { Err(Unavailable("this needs Linux".into())) }
 }
 
+/// Some checks ask git which files belong to the project.
+///
+/// # Errors
+/// The source is from an archive.
+pub fn git_clone() -> Result<(), Unavailable> {
+    if root().join(".git").exists() { Ok(()) } else { Err(Unavailable("this needs a clone made with git".into())) }
+}
+
 /// Chromium without its own user interface. The whole browser draws a window for each page, even if it is headless,
 /// which is a third of the CPU time of the browser tests.
 const HEADLESS_SHELL: &str = "chromium-headless-shell";

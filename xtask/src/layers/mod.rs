@@ -9,9 +9,9 @@ use anyhow::Result;
 
 use crate::count::Count;
 use crate::progress::ProgressLine;
-use crate::run;
 use crate::stage::Outcome;
 use crate::workspace::{self, cargo, read_text, root};
+use crate::{run, setup};
 use imports::Imports;
 
 /// The top modules of a crate. Each uses only those before it.
@@ -41,6 +41,7 @@ type Uses = BTreeMap<String, BTreeMap<String, String>>;
 /// # Errors
 /// A file can't be read, or Cargo fails.
 pub fn check(progress: &ProgressLine) -> Result<Outcome> {
+    setup::git_clone()?;
     let (files, mut problems) = (workspace::files()?, Vec::new());
     let sources = files.iter().filter_map(|file| Some(format!("{}/src", file.strip_suffix("/Cargo.toml")?)));
     for source in sources {

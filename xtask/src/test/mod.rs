@@ -167,9 +167,10 @@ pub struct Args {
 /// Runs the selected stages.
 ///
 /// # Errors
-/// `--only` names an unknown stage.
+/// `--only` names an unknown stage, or `--quick` finds no history.
 pub fn run(args: &Args) -> Result<ExitCode> {
     let groups = if args.quick {
+        setup::git_clone()?;
         vec![Group::alone(QUICK)]
     } else if args.rest {
         SECOND_TIER.to_vec()
