@@ -85,7 +85,7 @@ test('Explore reports on a deployment', async () => {
   await lab.page.locator('.report-line', { hasText: 'The leader loses power' }).first().waitFor({ timeout: 300_000 });
 });
 
-test('Live waits for the demo, says that its servers are coming, and then shows them', async (context) => {
+test('Live waits for the demo, says that its servers are coming, and shows them while it answers', async (context) => {
   const demo = await zebuDemo(context);
   const lab = await fresh(on, { address: demo.url });
   await lab.page.route('**/live/**', (route) => route.abort());
@@ -97,6 +97,18 @@ test('Live waits for the demo, says that its servers are coming, and then shows 
 
   await lab.page.unroute('**/live/**');
   await shows(lab, '.health-headline', 'The ensemble survives 1 more failure');
+
+  // A suspended process accepts requests, and answers them only when it continues.
+  const held = [];
+  let isSuspended = true;
+  await lab.page.route('**/live/**', (route) => (isSuspended ? held.push(route) : route.continue()));
+  await shows(lab, '.live-bar', 'No connection to the zebu process');
+  assert.equal(await lab.page.getByText('The ensemble survives').count(), 0);
+
+  isSuspended = false;
+  await Promise.all(held.map((route) => route.continue()));
+  await shows(lab, '.health-headline', 'The ensemble survives 1 more failure');
+
   // A page must stop asking before its server ends, or the browser complains.
   await lab.page.goto('about:blank');
   lab.complaints = lab.complaints.filter((complaint) => !complaint.includes('ERR_FAILED'));
