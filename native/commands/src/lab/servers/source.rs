@@ -34,7 +34,7 @@ const ASK_AGAIN: Duration = Duration::from_secs(60);
 /// Why there is no stream.
 #[derive(Debug, thiserror::Error)]
 enum SourceError {
-    #[error("{0}; check that the server is running and that this is its AdminServer port or its client port")]
+    #[error("{0} (the lab needs a running server, at its AdminServer port or its client port)")]
     Connect(ConnectError),
     #[error("no response; the server may be paused or unreachable")]
     Silent,
