@@ -2,7 +2,7 @@
 
 use crate::client::auth_file;
 use crate::cmd::cli::access::TlsAccess;
-use crate::cmd::demo::explain_port;
+use crate::cmd::demo::{explain_port, explain_wildcard};
 use crate::lab::collector::Collector;
 use crate::lab::data_folder;
 use crate::lab::files::{EmbeddedLab, LabFiles};
@@ -129,6 +129,9 @@ async fn serve(mut args: Args, lab: EmbeddedLab) -> Result<(), Box<dyn Error>> {
     let query = key.as_ref().map(|key| format!("?key={key}")).unwrap_or_default();
     files.warn_if_missing();
     say!("The lab is at http://{}/{query}{page}\nPress Ctrl-C to stop.", listener.local_addr()?);
+    if let Some(advice) = explain_wildcard(http) {
+        say_error!("{advice}");
+    }
     Ok(routes::serve(listener, files, live, key).await?)
 }
 

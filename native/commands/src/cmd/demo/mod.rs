@@ -25,7 +25,7 @@ use crate::output::say_error;
 use children::Children;
 use controls::Controls;
 use plan::{FirstPorts, Plan, PortRange};
-pub use plan::{explain_port, http_address};
+pub use plan::{explain_port, explain_wildcard, http_address};
 use watch::{Change, Leader};
 use zebu_server::platform::dir_lock::DirLock;
 use zebu_server::platform::signals::{Stop, StopSignals};
@@ -131,6 +131,9 @@ async fn start(args: Args, lab: EmbeddedLab, log: Option<String>) -> Result<Demo
 
     print(&format!("lab      http://{}/", plan.http));
     print(&format!("live     http://{}/#/live (watch, kill and restart the servers of this demo)", plan.http));
+    if let Some(advice) = explain_wildcard(plan.http) {
+        print(&format!("         {advice}"));
+    }
     print(&format!("servers  {}", plan.connect_string()));
     print(&format!("admin    {admin_pages}"));
     print(&format!("data     {} (each server's directory has zoo.cfg, zebu.log and version-2)", plan.data.display()));

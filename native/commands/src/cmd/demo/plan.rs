@@ -283,6 +283,12 @@ pub fn http_address(text: &str) -> Result<SocketAddr, &'static str> {
     text.parse().map_err(|_| "expected an IP address and a port, such as 127.0.0.1:8080")
 }
 
+/// What to tell a class, if the printed address stands for all addresses of this computer.
+pub fn explain_wildcard(address: SocketAddr) -> Option<String> {
+    let ip = address.ip();
+    ip.is_unspecified().then(|| format!("On other computers, replace {ip} with the name or address of this one."))
+}
+
 /// Why the demo can't listen on an address, and what to do.
 pub fn explain_port(address: SocketAddr, option: &str, error: &io::Error) -> String {
     match error.kind() {
@@ -352,6 +358,12 @@ mod tests {
         let plan = plan(http.port(), "2181-2183", 2888, 3888).unwrap();
         let reason = plan.check_ports().unwrap_err();
         assert!(reason.contains(&http.to_string()) && reason.contains("--http"), "{reason}");
+    }
+
+    #[test]
+    fn only_a_wildcard_address_is_explained() {
+        let is_explained = |address: &str| explain_wildcard(address.parse().unwrap()).is_some();
+        assert_eq!(["0.0.0.0:80", "[::]:80", "127.0.0.1:80"].map(is_explained), [true, true, false]);
     }
 
     #[test]
