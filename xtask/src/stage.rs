@@ -224,7 +224,7 @@ mod tests {
     fn a_stage_is_skipped_only_if_that_is_allowed_and_something_is_unavailable() {
         let args = Args { only: Vec::new(), list: false };
         let exit_code = |run, may_skip| {
-            let stages = &[Stage { name: "a", about: "", run }];
+            let stages = &[Stage { name: "meant to fail", about: "", run }];
             let run = |group| Plan { command: "test", groups: &[group], may_skip }.run(&args).unwrap();
             let as_main = run(Group::alone(stages));
             assert_eq!(run(Group { stages: &[], beside: stages, priority: Priority::Low }), as_main);
