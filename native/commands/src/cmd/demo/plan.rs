@@ -87,6 +87,12 @@ impl ServerPlan {
     pub fn log_file(&self) -> PathBuf {
         self.dir.join("zebu.log")
     }
+
+    /// The demo of every release names itself in a comment. An interrupted start may leave an empty file.
+    fn has_foreign_config(&self) -> bool {
+        let config = fs::read(self.config_file());
+        config.is_ok_and(|bytes| !bytes.is_empty() && !String::from_utf8_lossy(&bytes).contains("`zebu demo`"))
+    }
 }
 
 /// The servers, ports and directories of a demo.
@@ -215,6 +221,13 @@ impl Plan {
     /// # Errors
     /// A message that names the directory, the problem and what to do.
     pub fn write(&self) -> Result<(), String> {
+        if let Some(server) = self.servers.iter().find(|server| server.has_foreign_config()) {
+            return Err(format!(
+                "{} was not written by a demo, and would be overwritten; choose another directory with --data DIR",
+                server.config_file().display()
+            ));
+        }
+
         for server in &self.servers {
             create_dirs(&server.dir).map_err(|error| explain_file(&server.dir, &error))?;
         }
@@ -403,6 +416,24 @@ mod tests {
             fs::remove_dir_all(server_dir(data.path(), deleted)).unwrap();
             assert!(of_size(3).check_size().is_err() && of_size(9).check_size().is_ok(), "without {deleted}");
         }
+    }
+
+    #[test]
+    fn only_the_configuration_of_a_demo_is_overwritten() {
+        let data = tempfile::tempdir().unwrap();
+        let firsts = FirstPorts { quorum: 2888, election: 3888, admin: 8081 };
+        let plan = Plan::new(data.path(), local(8080), "2181-2183".parse().unwrap(), firsts).unwrap();
+        let file = plan.servers[2].config_file();
+        plan.write().unwrap();
+
+        for own in [fs::read_to_string(&file).unwrap().as_str(), "# Written by `zebu demo` at every start.\n", ""] {
+            fs::write(&file, own).unwrap();
+            assert_eq!(plan.write(), Ok(()), "{own}");
+        }
+
+        fs::write(&file, "dataDir=mine\n").unwrap();
+        assert!(plan.write().unwrap_err().contains("not written by a demo"));
+        assert_eq!(fs::read_to_string(&file).unwrap(), "dataDir=mine\n");
     }
 
     #[test]
