@@ -1,6 +1,7 @@
 //! The commands of an AdminServer that answer with JSON. Works with Apache's servers too.
 
 use super::server_status::{Latency, ServerStatus, StatusError};
+use super::time_limit::timeout;
 use super::{dial, http};
 use axum::body::{Body, to_bytes};
 use axum::http::{HeaderValue, Request, StatusCode, header};
@@ -54,8 +55,7 @@ impl Admin {
         struct CommandResult {
             error: Option<String>,
         }
-        let (status, body) =
-            tokio::time::timeout(limit, self.get(command)).await.map_err(|_| AdminError::Timeout)??;
+        let (status, body) = timeout(limit, self.get(command)).await.map_err(|_| AdminError::Timeout)??;
 
         // Apache's older commands report errors with the status 200.
         match (status, serde_json::from_slice(&body).ok().and_then(|outcome: CommandResult| outcome.error)) {

@@ -3,13 +3,14 @@
 use super::admin::{Admin, AdminError};
 use super::identity::Identity;
 use super::server_status::{ServerStatus, StatusError};
+use super::time_limit::timeout;
 use super::{four_letter_word, is_refusal};
 use parking_lot::Mutex;
 use serde_json::Value;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 use zebu_client::client::HostPort;
 use zebu_live::checkup::{self, Checkup};
 use zebu_live::health::Concern;

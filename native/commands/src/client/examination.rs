@@ -5,11 +5,12 @@
 
 use super::contact::{Contact, Counters};
 use super::server_status::{Role, ServerStatus, StatusError};
+use super::time_limit::timeout;
 use super::{Options, is_refusal, start};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 use zebu_live::checkup::Checkup;
 use zebu_live::health::{Concern, Evidence, Examined};
 use zebu_protocol::config::Ensemble;

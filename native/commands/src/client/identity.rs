@@ -2,13 +2,13 @@
 
 use super::admin::{Admin, AdminError};
 use super::server_status::{ServerStatus, StatusError};
+use super::time_limit::timeout;
 use super::{Options, four_letter_word, start};
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::str::FromStr;
 use std::time::Duration;
-use tokio::time::timeout;
 use zebu_client::client::HostPort;
 use zebu_live::checkup;
 use zebu_live::checkup::Checkup;

@@ -19,6 +19,7 @@ pub mod server_status;
 mod status;
 #[cfg(test)]
 pub(crate) mod tests;
+pub(crate) mod time_limit;
 
 pub use dial::{Stream, dial, four_letter_word, is_refusal, long_four_letter_word};
 pub use handle::{Events, Handle, start};

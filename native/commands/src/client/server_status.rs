@@ -1,10 +1,10 @@
 //! The status of one server, from the four-letter words `srvr` and `mntr`.
 
 use super::four_letter_word;
+use super::time_limit::timeout;
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
-use tokio::time::timeout;
 use zebu_client::client::{ConnectError, HostPort};
 use zebu_protocol::id::Zxid;
 use zebu_server::tls::ClientTls;

@@ -2,6 +2,7 @@
 
 use super::{Questions, together};
 use crate::client::Handle;
+use crate::client::time_limit::timeout;
 use crate::lab::servers::{PATIENCE, Remote, late};
 use parking_lot::Mutex;
 use std::collections::VecDeque;
@@ -127,7 +128,7 @@ impl Reader {
 
 /// The inner error is the server's answer.
 async fn request(session: &Handle, request: Request) -> Known<Result<Response, ZkError>> {
-    match tokio::time::timeout(PATIENCE, session.request(request)).await.map_err(|_| late())? {
+    match timeout(PATIENCE, session.request(request)).await.map_err(|_| late())? {
         Ok((_, response)) => Ok(Ok(response)),
         Err(RequestError::Refused(error @ (ZkError::NoNode | ZkError::NoAuth))) => Ok(Err(error)),
         Err(RequestError::Over(Ending::AuthFailed)) => Err(Unknown::Denied),
