@@ -1,6 +1,7 @@
 """`zebu demo`: three servers and the lab, from start to a clean end."""
 
 import http.client
+import json
 import os
 import pathlib
 import shutil
@@ -111,6 +112,18 @@ class DemoTest(unittest.TestCase):
         connection.close()
         return response, body
 
+    def command(self, demo, name, server):
+        connection = http.client.HTTPConnection("127.0.0.1", demo.http, timeout=PATIENCE)
+        self.addCleanup(connection.close)
+        connection.request("POST", "/live/command", json.dumps({name: {"server": server}}), {"zebu-lab": "1"})
+        response = connection.getresponse()
+        return response.status, response.read().decode()
+
+    def wait_until_all_serve(self, demo):
+        hosts = ",".join(f"127.0.0.1:{port}" for port in range(demo.client_ports, demo.client_ports + 3))
+        status = [os.environ["ZEBU"], "status", hosts]
+        wait_for("all servers serve", lambda: subprocess.run(status, capture_output=True, check=False).returncode == 0)
+
     def test_serves_stops_cleanly_and_finds_its_data_again(self):
         demo = self.start()
         demo.says(f"http://127.0.0.1:{demo.http}/")
@@ -188,9 +201,7 @@ class DemoTest(unittest.TestCase):
         client = self.client(demo)
         client.create("/before")
         # A server that has never joined has an empty disk, and no vote.
-        hosts = ",".join(f"127.0.0.1:{port}" for port in range(demo.client_ports, demo.client_ports + 3))
-        status = [os.environ["ZEBU"], "status", hosts]
-        wait_for("all servers serve", lambda: subprocess.run(status, capture_output=True, check=False).returncode == 0)
+        self.wait_until_all_serve(demo)
         children = subprocess.run(
             ["pgrep", "-P", str(demo.process.pid)], capture_output=True, text=True, check=True
         ).stdout.split()
@@ -214,6 +225,27 @@ class DemoTest(unittest.TestCase):
         demo.process.send_signal(signal.SIGINT)
         code, said = demo.ended()
         self.assertEqual((len(children), code), (3, 0), said)
+
+    def test_the_lab_restarts_a_server_whose_directory_was_deleted(self):
+        demo = self.start()
+        self.wait_until_all_serve(demo)
+        self.command(demo, "kill", 1)
+        demo.says("was killed in the lab")
+        shutil.rmtree(self.data / "server1")
+
+        self.assertEqual(self.command(demo, "restart", 1), (200, ""))
+        self.wait_until_all_serve(demo)
+
+    def test_data_that_was_moved_is_not_said_to_be_there(self):
+        demo = self.start()
+        self.wait_until_all_serve(demo)
+        self.command(demo, "kill", 1)
+        demo.says("was killed in the lab")
+        self.addCleanup(shutil.rmtree, self.data.rename(f"{self.data}-moved"))
+
+        self.assertIn("move it back", self.command(demo, "restart", 1)[1])
+        demo.process.terminate()
+        self.assertIn("was moved or deleted", demo.ended()[1].splitlines()[-1])
 
     def test_the_lab_is_served_as_a_browser_wants_it(self):
         demo = self.start()

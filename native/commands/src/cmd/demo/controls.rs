@@ -60,6 +60,7 @@ impl Controls {
                 if children.pid(planned.id).is_some() {
                     return Err(ControlError::Running(*server));
                 }
+                plan.prepare_restart(planned).map_err(ControlError::Start)?;
                 children.start(planned).map_err(ControlError::Start)?;
                 self.send_cuts(plan, children).await;
                 return Ok(());

@@ -224,7 +224,7 @@ impl Demo {
         for server in &killed {
             say_error!("server {server} did not stop within {} s and was killed", SHUTDOWN_GRACE.as_secs());
         }
-        print(&format!("the servers that the demo started have stopped; the data is in {}", self.plan.data.display()));
+        print(&format!("the servers that the demo started have stopped; {}", self.plan.describe_data()));
         if killed.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
     }
 }

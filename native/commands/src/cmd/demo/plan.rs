@@ -232,14 +232,38 @@ impl Plan {
             create_dirs(&server.dir).map_err(|error| explain_file(&server.dir, &error))?;
         }
         self.check_space()?;
-        for server in &self.servers {
-            let files =
-                [(server.config_file(), self.zoo_cfg(server)), (server.dir.join("myid"), format!("{}\n", server.id))];
-            for (path, text) in files {
-                fs::write(&path, text).map_err(|error| explain_file(&path, &error))?;
-            }
+        self.servers.iter().try_for_each(|server| self.write_files(server))
+    }
+
+    /// Gives a server a new directory if its own was deleted or emptied. It then gets the data from the others.
+    ///
+    /// # Errors
+    /// A message if the data of all servers is gone, or a file can't be written.
+    pub fn prepare_restart(&self, server: &ServerPlan) -> Result<(), String> {
+        if server.config_file().exists() {
+            return Ok(());
         }
-        Ok(())
+        if !self.data.is_dir() {
+            return Err(format!("{}; move it back, or start the demo again", self.describe_data()));
+        }
+
+        create_dirs(&server.dir).map_err(|error| explain_file(&server.dir, &error))?;
+        self.write_files(server)
+    }
+
+    /// Says where the data is now.
+    pub fn describe_data(&self) -> String {
+        if self.data.is_dir() {
+            format!("the data is in {}", self.data.display())
+        } else {
+            format!("the data directory {} was moved or deleted", self.data.display())
+        }
+    }
+
+    fn write_files(&self, server: &ServerPlan) -> Result<(), String> {
+        let write = |path: PathBuf, text: String| fs::write(&path, text).map_err(|error| explain_file(&path, &error));
+        write(server.dir.join("myid"), format!("{}\n", server.id))?;
+        write(server.config_file(), self.zoo_cfg(server))
     }
 
     fn check_space(&self) -> Result<(), String> {
