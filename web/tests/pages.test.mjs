@@ -103,7 +103,9 @@ test('Live waits for the demo, says that its servers are coming, and shows them 
   let isSuspended = true;
   await lab.page.route('**/live/**', (route) => (isSuspended ? held.push(route) : route.continue()));
   await shows(lab, '.live-bar', 'No connection to the zebu process');
-  assert.equal(await lab.page.getByText('The ensemble survives').count(), 0);
+  await shows(lab, '.health-headline', 'The present health is unknown');
+  assert.equal(await lab.page.locator('.health-cards > [data-tone="unknown"]').count(), 3);
+  assert.equal(await lab.page.getByText('accepts writes').locator('visible=true').count(), 0);
 
   isSuspended = false;
   await Promise.all(held.map((route) => route.continue()));

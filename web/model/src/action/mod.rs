@@ -232,6 +232,8 @@ pub enum LiveAction {
     Coming,
     /// The request for steps has no response.
     Unanswered,
+    /// The request for steps is still waiting for its response, after a long time.
+    Overdue,
     /// No steps have arrived, with the server's reason if there is one.
     Failed(String),
     /// A command was refused for this reason.

@@ -38,6 +38,8 @@ pub enum Connection {
     /// There is no response yet.
     #[default]
     Opening,
+    /// The first response takes unusually long.
+    Overdue,
     /// The page is the offline copy, and its host has not answered yet. The request is repeated.
     Offline,
     /// `cargo xtask demo` is still building the servers. The request is repeated.
@@ -91,6 +93,11 @@ impl Live {
         self.follows && self.is_connected()
     }
 
+    /// Whether the picture is meant to show the present, but no steps arrive any more.
+    pub fn is_stale(&self) -> bool {
+        self.follows && matches!(self.connection, Connection::Lost(_) | Connection::Coming)
+    }
+
     /// The time of the steps in milliseconds since 1970. Running servers add to it all the time, so it has no end.
     pub fn kept_ms(&self) -> Range<i64> {
         let capture = self.capture.borrow();
@@ -136,9 +143,12 @@ impl Live {
             Connection::Unavailable | Connection::Complete => None,
             // The answer then has only the latest steps. Somebody who looks at the past keeps it.
             _ if capture.is_full() || self.is_outdated => self.follows.then_some(0),
-            Connection::Opening | Connection::Offline | Connection::Coming | Connection::Open | Connection::Lost(_) => {
-                Some(capture.header.next)
-            }
+            Connection::Opening
+            | Connection::Overdue
+            | Connection::Offline
+            | Connection::Coming
+            | Connection::Open
+            | Connection::Lost(_) => Some(capture.header.next),
         }
     }
 }
@@ -183,6 +193,7 @@ impl State {
             LiveAction::Received(bytes) => return self.receive(&bytes.into()),
             LiveAction::Coming => return self.fail_request(Connection::Coming, Connection::Coming),
             LiveAction::Unanswered => return self.fail_request(Connection::Offline, Connection::Lost(String::new())),
+            LiveAction::Overdue => return self.fail_request(Connection::Overdue, Connection::Lost(String::new())),
             LiveAction::Failed(why) => {
                 let at_first = if why.is_empty() { Connection::Unavailable } else { Connection::Lost(why.clone()) };
                 return self.fail_request(at_first, Connection::Lost(why));
@@ -230,7 +241,7 @@ impl State {
     /// Notes that a request has brought no steps. What that means depends on whether a `zebu` has answered before.
     fn fail_request(&mut self, at_first: Connection, later: Connection) -> bool {
         let Some(live) = self.mode.live_mut().filter(|live| live.wanted().is_some()) else { return false };
-        let is_first = matches!(live.connection, Connection::Opening | Connection::Offline);
+        let is_first = matches!(live.connection, Connection::Opening | Connection::Overdue | Connection::Offline);
         live.connection = if is_first { at_first } else { later };
 
         self.look();
@@ -262,10 +273,12 @@ impl State {
         let Some(live) = self.mode.live_mut().filter(|live| live.wanted().is_some()) else { return false };
         live.is_outdated = !live.follows && self.timeline.moment() > 0 && !Capture::continues(bytes);
         if live.is_outdated {
-            return false;
+            // The replay keeps its steps, but `zebu` answers again.
+            return std::mem::replace(&mut live.connection, Connection::Open) != Connection::Open;
         }
+
         let is_first = match live.connection {
-            Connection::Opening | Connection::Offline => true,
+            Connection::Opening | Connection::Overdue | Connection::Offline => true,
             // While the demo takes over from its build, a request may fail.
             Connection::Coming | Connection::Lost(_) => live.capture.borrow().header.next == 0,
             Connection::Open | Connection::Unavailable | Connection::Complete => false,
@@ -433,4 +446,70 @@ impl State {
 
 fn timeline_of(live: &Live) -> Timeline {
     Timeline::new(Driver::real(Box::new(CapturedWorld::new(live.capture.clone()))))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::action::Action;
+    use crate::texts::Lang;
+    use zebu_core::id::ServerId;
+    use zebu_core::stream::{self, Header, Item, ServerStep};
+
+    /// The first response of a demo that has just started.
+    fn first_response() -> LiveAction {
+        let mut bytes = stream::begin();
+        Header { source: Source::Demo, is_continued: false, next: 9, began_ms: 0, open_at: None, warnings: Vec::new() }
+            .encode_with(None, &mut bytes);
+        ServerStep { at: Instant(1), server: ServerId(1), items: vec![Item::Stopped] }.with(None).encode(&mut bytes);
+        LiveAction::Received(bytes)
+    }
+
+    fn after(state: &mut State, action: LiveAction) -> Connection {
+        state.reduce(Action::Live(action));
+        state.reduce(Action::Frame(0.1, 600));
+        state.live().unwrap().connection.clone()
+    }
+
+    fn opened() -> State {
+        let mut state = State::new(Lang::En);
+        after(&mut state, LiveAction::Open);
+        state
+    }
+
+    #[test]
+    fn a_late_first_response_counts_like_a_quick_one() {
+        let no_zebu = LiveAction::Failed(String::new());
+        for (response, expected) in [(first_response(), Connection::Open), (no_zebu, Connection::Unavailable)] {
+            let mut state = opened();
+            assert_eq!(after(&mut state, LiveAction::Overdue), Connection::Overdue);
+            assert_eq!(after(&mut state, response), expected);
+        }
+    }
+
+    #[test]
+    fn without_new_steps_the_caption_says_that_the_state_is_old() {
+        for failure in
+            [LiveAction::Overdue, LiveAction::Unanswered, LiveAction::Coming, LiveAction::Failed("no".into())]
+        {
+            let mut state = opened();
+            after(&mut state, first_response());
+            after(&mut state, failure);
+            assert_eq!(state.words().text, state.texts.t(Key::LiveStale));
+
+            after(&mut state, first_response());
+            assert_ne!(state.words().text, state.texts.t(Key::LiveStale));
+        }
+    }
+
+    #[test]
+    fn a_new_demo_ends_the_warning_during_a_replay() {
+        let mut state = opened();
+        after(&mut state, first_response());
+        state.reduce(Action::Pause);
+        after(&mut state, LiveAction::Unanswered);
+
+        assert_eq!(after(&mut state, first_response()), Connection::Open);
+        assert!(state.live().unwrap().is_outdated, "the replay keeps its steps");
+    }
 }

@@ -17,6 +17,10 @@ const NEWS: Duration = Duration::from_secs(3);
 impl State {
     /// The caption of this moment. While writes fail, their obstacle comes before the last event.
     pub fn words(&self) -> Caption {
+        if self.live().is_some_and(|live| live.is_stale()) {
+            return Caption { text: self.texts.t(Key::LiveStale), why: String::new() };
+        }
+
         if let Some(caption) = self.words_of_reaction() {
             return caption;
         }

@@ -87,7 +87,9 @@ impl Bar<'_> {
                 );
                 parts.push(if live.is_now() { self.present() } else { line("live-state", time + " UTC") });
                 parts.extend(self.buttons(live, self.state.has_events()));
-                parts.push(line("live-figures", words::figures(t, mirror, live.has_controls())));
+                if !live.is_stale() {
+                    parts.push(line("live-figures", words::figures(t, mirror, live.has_controls())));
+                }
                 parts.extend(self.last_incident(live));
                 parts.extend(live.is_part().then(|| line("live-part", t.t(Key::LivePart))));
             }
@@ -107,6 +109,9 @@ impl Bar<'_> {
             }
             None if live.connection == Connection::Coming => {
                 parts.extend([line("live-state", t.t(Key::LiveComing)), line("quiet", t.t(Key::LiveComingHelp))]);
+            }
+            None if live.connection == Connection::Overdue => {
+                parts.extend([line("live-state", t.t(Key::LiveOverdue)), line("quiet", t.t(Key::LiveOverdueHelp))]);
             }
             None => parts.push(line("live-state", t.t(Key::LiveWaiting))),
         }

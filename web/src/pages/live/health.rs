@@ -4,14 +4,21 @@ use super::{gap, list, remark};
 use crate::widgets::{Button, Dispatch};
 use yew::prelude::*;
 use zebu_lab_model::action::{Action, LiveAction, Panel, Target};
-use zebu_lab_model::live::health::{self, Card};
+use zebu_lab_model::live::health::{self, Card, Tone};
 use zebu_lab_model::live::wording as live;
 use zebu_lab_model::state::State;
+use zebu_lab_model::state::live::Live;
 use zebu_lab_model::texts::{Key, Texts};
 
 pub fn view(state: &State, send: &Dispatch) -> Html {
     let (t, Some(mirror)) = (&state.texts, state.mirror()) else { return Html::default() };
-    let cards = health::cards(t, mirror, &state.view, state.health());
+    let mut cards = health::cards(t, mirror, &state.view, state.health());
+    if state.live().is_some_and(Live::is_stale) {
+        for card in &mut cards {
+            card.tone = Tone::Unknown;
+        }
+    }
+
     let card = |one| card(t, one, state.takes_commands(), send);
     html! {
         <div class="live-page health" data-testid="health">
@@ -22,6 +29,10 @@ pub fn view(state: &State, send: &Dispatch) -> Html {
 }
 
 fn headline(state: &State) -> Html {
+    if state.live().is_some_and(Live::is_stale) {
+        return html! { <h2 class="health-headline" data-tone="unknown">{ state.texts.t(Key::HealthStale) }</h2> };
+    }
+
     let (t, Some(live)) = (&state.texts, state.live().filter(|live| live.is_now())) else {
         return remark(state.texts.t(Key::HealthOnlyNow));
     };

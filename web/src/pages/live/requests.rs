@@ -93,9 +93,9 @@ impl Requests {
         self.is_polling = true;
 
         // A suspended process keeps its connections, and the page would show its last health as the present one.
-        if live.is_connected() {
+        if matches!(live.connection, Connection::Opening | Connection::Open) {
             let send = self.send.clone();
-            self.silence = Some(Timeout::new(MAX_SILENCE_MS, move || send.emit(Action::Live(LiveAction::Unanswered))));
+            self.silence = Some(Timeout::new(MAX_SILENCE_MS, move || send.emit(Action::Live(LiveAction::Overdue))));
         }
 
         let done = self.polled.reform(move |result| Polled { from, result });
