@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use sha2::{Digest, Sha256};
@@ -34,6 +34,15 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(1800);
 
 /// Extensions of files that are already compressed.
 const COMPRESSED: [&str; 5] = ["woff2", "png", "jpg", "webp", "gz"];
+
+/// The files that get a hash into their names.
+const HASHED: [&str; 5] = ["lab.css", "app.js", CODE_FILE, "scenarios.txt", "zh.txt"];
+
+/// The start of the tag by which the lab's page names its version.
+const GENERATOR: &str = "<meta name=\"generator\" content=\"Zebu";
+
+/// What a build overwrites in its folder.
+const FIXED_NAMES: [&str; 3] = ["index.html", "sw.js", "fonts"];
 
 /// The lab as one HTML file, beside the folder.
 const SINGLE_FILE: &str = "zebu-lab.html";
@@ -81,8 +90,10 @@ impl fmt::Display for Lab {
 /// Builds the lab into a folder, and as one HTML file beside it. Shows the progress.
 ///
 /// # Errors
-/// A tool is missing or fails, or a file can't be read or written.
+/// The folder has another site, a tool is missing or fails, or a file can't be read or written.
 pub fn build(dir: &Path) -> Result<Lab> {
+    refuse_other_site(dir)?;
+
     let progress = ProgressLine::start("lab");
     let lab = build_in(dir, &progress)?;
     progress.finish(&format!("{} bytes with Brotli before the first picture", lab.first_download()));
@@ -213,6 +224,7 @@ impl<'a> Parts<'a> {
     fn folder(&self) -> Result<Files> {
         let mut files = self.others.clone();
         let mut add = |name, bytes: &[u8]| {
+            debug_assert!(HASHED.contains(&name), "old versions of {name} would never be removed");
             let name = hashed(name, bytes);
             files.insert(name.clone(), bytes.to_vec());
             format!("./{name}")
@@ -278,10 +290,7 @@ fn chinese() -> Result<String> {
 /// The page, with the version that its help shows.
 fn page() -> Result<String> {
     let page = read_text(&root().join("static/index.html"))?;
-    Ok(page.replace(
-        "<meta name=\"generator\" content=\"Zebu",
-        &format!("<meta name=\"generator\" content=\"Zebu {}", workspace::version()),
-    ))
+    Ok(page.replace(GENERATOR, &format!("{GENERATOR} {}", workspace::version())))
 }
 
 /// Runs wasm-bindgen. Returns the program and the script that loads it.
@@ -379,14 +388,40 @@ fn publish(dir: &Path, files: &Files) -> Result<()> {
         }
     }
 
-    for name in walk(dir)? {
-        let is_replaced = !name.contains('/') && is_hashed(&name) && !files.contains_key(&name);
-        if is_replaced {
-            let path = dir.join(name);
-            fs::remove_file(&path).with_context(|| format!("can't remove the old file {}", path.display()))?;
-        }
+    let names = walk(dir)?.into_iter();
+    let replaced: Vec<_> = names.filter(|name| !files.contains_key(name) && is_of_a_build(dir, name)).collect();
+    for path in replaced.iter().map(|name| dir.join(name)) {
+        fs::remove_file(&path).with_context(|| format!("can't remove the old file {}", path.display()))?;
     }
     Ok(())
+}
+
+/// Whether a build of the lab has written this file. Other programs put hashes into names too, so the hash is checked.
+fn is_of_a_build(dir: &Path, name: &str) -> bool {
+    let plain = name.trim_end_matches(".gz").trim_end_matches(".br");
+    is_hashed(plain)
+        && fs::read(dir.join(plain)).is_ok_and(|bytes| HASHED.iter().any(|own| hashed(own, &bytes) == plain))
+}
+
+/// Checks that a build would overwrite only an earlier lab.
+fn refuse_other_site(dir: &Path) -> Result<()> {
+    if dir.is_file() {
+        bail!("{} is a file; choose a folder with --out DIR", dir.display());
+    }
+    // The first releases have only the title.
+    let is_lab = |page: String| page.contains(GENERATOR) || page.contains("<title>Zebu lab</title>");
+    if fs::read_to_string(dir.join("index.html")).is_ok_and(is_lab) {
+        return Ok(());
+    }
+
+    match FIXED_NAMES.iter().map(|name| dir.join(name)).find(|path| path.exists()) {
+        Some(path) => bail!(
+            "{} is not a part of an earlier lab, and would be overwritten; move it away, or choose another folder \
+             with --out DIR",
+            path.display()
+        ),
+        None => Ok(()),
+    }
 }
 
 /// Whether a name has a part like those that [`hashed`] adds.
@@ -413,14 +448,40 @@ mod tests {
     #[test]
     fn only_files_of_earlier_builds_are_removed() {
         let dir = target().join(format!("test-publish-{}", std::process::id()));
-        let files = |names: &[&str]| names.iter().map(|name| (name.to_string(), name.as_bytes().to_vec())).collect();
-        write(&dir.join("notes.txt"), b"").unwrap();
-        let (old, new) = (hashed("app.js", b"1"), hashed("app.js", b"2"));
-        publish(&dir, &files(&["index.html", &old, &format!("{old}.gz")])).unwrap();
-        publish(&dir, &files(&["index.html", &new])).unwrap();
-        let names = walk(&dir).unwrap();
+        let build = |code: &[u8]| {
+            let files = [("index.html".to_owned(), GENERATOR.into()), (hashed("app.js", code), code.to_vec())];
+            with_gzip(files.into()).unwrap()
+        };
+        let others = ["2026123104381100.jpg", "app.3f2a9c1d5e7b8a60.js", "app.3f2a9c1d5e7b8a60.js.gz", "notes.txt"];
+        for name in others {
+            write(&dir.join(name), b"mine").unwrap();
+        }
+
+        for code in [b"1", b"2"] {
+            refuse_other_site(&dir).unwrap();
+            publish(&dir, &build(code)).unwrap();
+        }
+        let (own, left): (Vec<_>, Vec<_>) =
+            walk(&dir).unwrap().into_iter().partition(|name| build(b"2").contains_key(name));
         fs::remove_dir_all(&dir).unwrap();
-        assert_eq!(names, [new.as_str(), "index.html", "notes.txt"]);
+        assert_eq!((own.len(), left), (4, others.map(String::from).to_vec()));
+    }
+
+    #[test]
+    fn no_file_of_another_site_is_overwritten() {
+        let (dir, html) = (target().join(format!("test-other-site-{}", std::process::id())), page().unwrap());
+        let page = Page::parse(&html).unwrap();
+        let copied = page.assets().filter_map(|asset| match asset {
+            Asset::Icon(href) | Asset::File(href) | Asset::Folder(href) => Some(base_name(href)),
+            Asset::Program | Asset::Style(_) => None,
+        });
+
+        for name in copied.chain(["index.html"]) {
+            write(&dir.join(name), b"mine").unwrap();
+            let result = refuse_other_site(&dir);
+            fs::remove_dir_all(&dir).unwrap();
+            assert!(result.is_err_and(|error| error.to_string().contains(name)), "{name}");
+        }
     }
 
     #[test]
