@@ -112,10 +112,10 @@ class DemoTest(unittest.TestCase):
         connection.close()
         return response, body
 
-    def command(self, demo, name, server):
+    def command(self, demo, name, **fields):
         connection = http.client.HTTPConnection("127.0.0.1", demo.http, timeout=PATIENCE)
         self.addCleanup(connection.close)
-        connection.request("POST", "/live/command", json.dumps({name: {"server": server}}), {"zebu-lab": "1"})
+        connection.request("POST", "/live/command", json.dumps({name: fields}), {"zebu-lab": "1"})
         response = connection.getresponse()
         return response.status, response.read().decode()
 
@@ -229,21 +229,42 @@ class DemoTest(unittest.TestCase):
     def test_the_lab_restarts_a_server_whose_directory_was_deleted(self):
         demo = self.start()
         self.wait_until_all_serve(demo)
-        self.command(demo, "kill", 1)
+        self.command(demo, "kill", server=1)
         demo.says("was killed in the lab")
         shutil.rmtree(self.data / "server1")
 
-        self.assertEqual(self.command(demo, "restart", 1), (200, ""))
+        self.assertEqual(self.command(demo, "restart", server=1), (200, ""))
         self.wait_until_all_serve(demo)
+
+    def test_no_control_pretends_to_work_on_a_server_that_was_started_by_hand(self):
+        demo = self.start()
+        self.wait_until_all_serve(demo)
+        self.command(demo, "kill", server=1)
+        demo.says("was killed in the lab")
+        self.assertEqual(self.command(demo, "partition", groups=[[1], [2, 3]]), (200, ""))
+
+        serve = [os.environ["ZEBU"], "serve", self.data / "server1/zoo.cfg"]
+        self.addCleanup(self.enterContext(subprocess.Popen(serve, stderr=subprocess.DEVNULL)).kill)
+        demo.says("all links are healed: server 1")
+        self.wait_until_all_serve(demo)
+
+        controls = {name: {"server": 1} for name in ("kill", "pause", "resume", "restart")}
+        controls |= {"cut": {"from": 1, "to": 2, "both": True}, "partition": {"groups": [[1, 2], [3]]}}
+        for name, fields in controls.items():
+            self.assertEqual(self.command(demo, name, **fields)[0], 409, name)
+
+        demo.process.terminate()
+        self.assertIn("server 1 was started by hand and still runs", demo.ended()[1])
+        self.assertIn("server 1 of another demo", self.start().ended()[1])
 
     def test_data_that_was_moved_is_not_said_to_be_there(self):
         demo = self.start()
         self.wait_until_all_serve(demo)
-        self.command(demo, "kill", 1)
+        self.command(demo, "kill", server=1)
         demo.says("was killed in the lab")
         self.addCleanup(shutil.rmtree, self.data.rename(f"{self.data}-moved"))
 
-        self.assertIn("move it back", self.command(demo, "restart", 1)[1])
+        self.assertIn("move it back", self.command(demo, "restart", server=1)[1])
         demo.process.terminate()
         self.assertIn("was moved or deleted", demo.ended()[1].splitlines()[-1])
 

@@ -11,13 +11,15 @@ use zebu_protocol::id::ServerId;
 use zebu_server::platform::process::Signal;
 use zebu_stream::Item;
 
+/// The cut links, by direction.
+type Cuts = BTreeSet<(ServerId, ServerId)>;
+
 /// What the lab has done to the demo.
 #[derive(Debug)]
 pub struct Controls {
     collector: Collector,
     clients: Clients,
-    /// The cut links, by direction.
-    cut: BTreeSet<(ServerId, ServerId)>,
+    cut: Cuts,
 }
 
 impl Controls {
@@ -47,6 +49,8 @@ impl Controls {
                 _ => ControlError::NoProcess(server),
             })
         };
+
+        let mut cut = self.cut.clone();
         match &command {
             Command::Kill { server } => return signal(*server, Signal::Kill),
             Command::Pause { server } | Command::Resume { server } => {
@@ -57,7 +61,7 @@ impl Controls {
             }
             Command::Restart { server } => {
                 let planned = find(*server)?;
-                if children.pid(planned.id).is_some() {
+                if children.pid(planned.id).is_some() || planned.is_listening().await {
                     return Err(ControlError::Running(*server));
                 }
                 plan.prepare_restart(planned).map_err(ControlError::Start)?;
@@ -74,25 +78,41 @@ impl Controls {
             Command::Cut { from, to, .. } if from == to => return Err(ControlError::LinkToItself(*from)),
             Command::Cut { from, to, both } => {
                 find(*from).and(find(*to))?;
-                self.cut.extend([(*from, *to)].into_iter().chain(both.then_some((*to, *from))));
+                cut.extend([(*from, *to)].into_iter().chain(both.then_some((*to, *from))));
             }
             Command::Heal { from, to, both } => {
-                self.cut.retain(|link| *link != (*from, *to) && !(*both && *link == (*to, *from)))
+                cut.retain(|link| *link != (*from, *to) && !(*both && *link == (*to, *from)))
             }
             Command::Partition { groups } => {
                 groups.iter().flatten().try_for_each(|server| find(*server).map(drop))?;
                 let group = |server| groups.iter().position(|group| group.contains(&server));
                 let ids = || plan.servers.iter().map(|server| server.server_id());
                 let links = ids().flat_map(|from| ids().map(move |to| (from, to)));
-                self.cut.extend(links.filter(|(from, to)| group(*from) != group(*to)));
+                cut.extend(links.filter(|(from, to)| group(*from) != group(*to)));
             }
-            Command::HealAll => self.cut.clear(),
+            Command::HealAll => cut.clear(),
         }
-        let links =
-            Item::Links { cut: self.cut.iter().copied().collect(), command: serde_json::json!(command).to_string() };
-        self.collector.report(ServerId::NONE, vec![links]);
-        self.send_cuts(plan, children).await;
+
+        if let Some(server) = outside_server(&cut, plan, children).await {
+            return Err(ControlError::NoCut(server));
+        }
+        self.set_cuts(cut, &command, plan, children).await;
         Ok(())
+    }
+
+    /// Heals all links if a server was started by hand behind a cut, which it would ignore. Returns that server.
+    pub async fn heal_ignored_cuts(&mut self, plan: &Plan, children: &mut Children) -> Option<ServerId> {
+        let server = outside_server(&self.cut, plan, children).await?;
+        self.set_cuts(Cuts::new(), &Command::HealAll, plan, children).await;
+        Some(server)
+    }
+
+    async fn set_cuts(&mut self, cut: Cuts, command: &Command, plan: &Plan, children: &mut Children) {
+        let links = Item::Links { cut: cut.iter().copied().collect(), command: serde_json::json!(command).to_string() };
+        self.collector.report(ServerId::NONE, vec![links]);
+
+        self.cut = cut;
+        self.send_cuts(plan, children).await;
     }
 
     /// Tells each server from which servers nothing arrives, see [`zebu_server::owner::cut_links`].
@@ -102,4 +122,14 @@ impl Controls {
             children.write_line(server.id, senders.collect::<Vec<_>>().join(" ")).await;
         }
     }
+}
+
+/// A server that would have to carry out one of these cuts, but runs outside the demo.
+async fn outside_server(cut: &Cuts, plan: &Plan, children: &Children) -> Option<ServerId> {
+    for server in plan.servers.iter().filter(|server| cut.iter().any(|(_, to)| *to == server.server_id())) {
+        if children.pid(server.id).is_none() && server.is_listening().await {
+            return Some(server.server_id());
+        }
+    }
+    None
 }

@@ -13,6 +13,10 @@ pub enum ControlError {
     Running(ServerId),
     #[error("can't control server {0}: it is down, or was started outside the demo")]
     NoProcess(ServerId),
+    #[error(
+        "can't cut a link of server {0}: it was started outside the demo. Stop it there, and restart it in the lab"
+    )]
+    NoCut(ServerId),
     #[error("the demo can't pause a server on Windows; cut its links instead, or pause it in a simulation")]
     NoPause,
     #[error("{0}")]

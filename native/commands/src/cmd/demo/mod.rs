@@ -35,6 +35,9 @@ use zebu_server::support::task;
 /// How long the servers may take to stop before they are killed.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(10);
 
+/// How often the demo checks that its servers can still carry out the cuts.
+const CUT_CHECK_INTERVAL: Duration = Duration::from_millis(500);
+
 /// The data directory and the ports of the demo.
 #[derive(Debug, clap::Args)]
 pub struct Args {
@@ -171,11 +174,17 @@ fn next_steps(program: &str, servers: &str, leader: u32) -> String {
 impl Demo {
     /// Reports what happens to the servers until a signal arrives or all of them have ended.
     async fn watch(mut self) -> ExitCode {
-        let mut leader = watch::LeaderWatch::new(&self.plan);
+        let mut changes = watch::LeaderWatch::start(&self.plan);
+        let mut cut_checks = tokio::time::interval(CUT_CHECK_INTERVAL);
         loop {
             tokio::select! {
                 _ = self.signals.recv() => return self.stop().await,
-                change = leader.next_change() => self.report(change),
+                Some(change) = changes.recv() => self.report(change),
+                _ = cut_checks.tick() => {
+                    if let Some(id) = self.controls.heal_ignored_cuts(&self.plan, &mut self.children).await {
+                        print(&format!("all links are healed: server {id} was started by hand, and ignores cuts"));
+                    }
+                }
                 Some((command, reply)) = self.orders.recv() => {
                     let result = self.controls.execute(command, &self.plan, &mut self.children).await;
                     // The page may have been closed.
@@ -223,6 +232,9 @@ impl Demo {
         };
         for server in &killed {
             say_error!("server {server} did not stop within {} s and was killed", SHUTDOWN_GRACE.as_secs());
+        }
+        for id in self.plan.running_servers() {
+            print(&format!("server {id} was started by hand and still runs; stop it before the next demo"));
         }
         print(&format!("the servers that the demo started have stopped; {}", self.plan.describe_data()));
         if killed.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE }

@@ -6,6 +6,8 @@ use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
+use std::time::Duration;
+use tokio::net::TcpStream;
 use zebu_server::platform::dir_lock::DirLock;
 use zebu_server::platform::file::{create_dirs, free_space};
 use zebu_server::platform::socket::{allowed_ports, check_free};
@@ -13,10 +15,14 @@ use zebu_server::platform::socket::{allowed_ports, check_free};
 use zebu_client::client::HostPort;
 use zebu_protocol::id::ServerId;
 
+use crate::client::time_limit::timeout;
 use crate::cmd::init::escape;
 
 /// Free space that each server needs for its log and snapshots.
 const MIB_FOR_EACH_SERVER: u64 = 128;
+
+/// A port on this machine accepts at once, but Windows takes two seconds to refuse.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// The most servers that a demo can have.
 const MAX_SERVERS: u16 = 9;
@@ -78,6 +84,11 @@ impl ServerPlan {
         let address = local(self.admin_port);
         check_free(address).map_err(|error| explain_port(address, "--admin-port", &error))?;
         Ok(HostPort { port: self.admin_port, ..self.client_address() })
+    }
+
+    /// Whether a process has its client port.
+    pub async fn is_listening(&self) -> bool {
+        matches!(timeout(CONNECT_TIMEOUT, TcpStream::connect(self.client)).await, Ok(Ok(_)))
     }
 
     pub fn config_file(&self) -> PathBuf {
@@ -183,16 +194,24 @@ impl Plan {
     pub fn lock(&self) -> Result<DirLock, String> {
         create_dirs(&self.data).map_err(|error| explain_file(&self.data, &error))?;
 
+        let in_use = |user: &str| {
+            format!("{user} uses {}; stop it, or choose another directory with --data DIR", self.data.display())
+        };
+        let lock = DirLock::try_new(&self.data).map_err(|error| match error {
+            TryLockError::WouldBlock => in_use("another demo"),
+            TryLockError::Error(error) => explain_file(&self.data, &error),
+        })?;
+
         // A server that was restarted by hand outlives its demo.
-        let has_server = self.servers.iter().any(|server| DirLock::is_held(&server.dir.join("version-2")));
-        match DirLock::try_new(&self.data) {
-            Ok(lock) if !has_server => Ok(lock),
-            Ok(_) | Err(TryLockError::WouldBlock) => Err(format!(
-                "another demo, or one of its servers, uses {}; stop it, or choose another directory with --data DIR",
-                self.data.display()
-            )),
-            Err(TryLockError::Error(error)) => Err(explain_file(&self.data, &error)),
+        match self.running_servers().next() {
+            Some(id) => Err(in_use(&format!("server {id} of another demo still runs and"))),
+            None => Ok(lock),
         }
+    }
+
+    /// The servers whose data a process uses.
+    pub fn running_servers(&self) -> impl Iterator<Item = u16> {
+        self.servers.iter().filter(|server| DirLock::is_held(&server.dir.join("version-2"))).map(|server| server.id)
     }
 
     /// Checks that the last start had as many servers. With more or fewer, a majority might lack the latest writes.
@@ -346,6 +365,9 @@ pub fn explain_file(path: &Path, error: &io::Error) -> String {
     let what_to_do = match error.kind() {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
             "free some space, or choose another directory with --data DIR"
+        }
+        io::ErrorKind::AlreadyExists | io::ErrorKind::NotADirectory => {
+            "a file is in the way, so choose another directory with --data DIR"
         }
         _ => "make this path writable, or choose another directory with --data DIR",
     };

@@ -3,9 +3,11 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 use zebu_client::client::HostPort;
 use zebu_protocol::id::Epoch;
+use zebu_server::support::task;
 
 use super::plan::Plan;
 use crate::client::server_status::{Role, ServerStatus};
@@ -45,14 +47,22 @@ pub enum Change {
 }
 
 impl LeaderWatch {
-    pub fn new(plan: &Plan) -> Self {
+    /// Watches in a task of its own, until the receiver is dropped.
+    pub fn start(plan: &Plan) -> mpsc::Receiver<Change> {
+        let mut watch = Self::new(plan);
+        let (sender, changes) = mpsc::channel(1);
+        task::spawn(async move { while sender.send(watch.next_change().await).await.is_ok() {} });
+        changes
+    }
+
+    fn new(plan: &Plan) -> Self {
         let host = |server: SocketAddr| HostPort { host: server.ip().to_string(), port: server.port() };
         let servers = plan.servers.iter().map(|server| (server.id, host(server.client))).collect();
         Self { servers, known: None, started: Instant::now(), warned: false }
     }
 
-    /// Waits for a new leader, or for the timeout at the start. Can be cancelled at any time.
-    pub async fn next_change(&mut self) -> Change {
+    /// Waits for a new leader, or for the timeout at the start.
+    async fn next_change(&mut self) -> Change {
         loop {
             sleep(if self.known.is_none() { STARTUP_POLL_INTERVAL } else { POLL_INTERVAL }).await;
             let mut leader = None;
