@@ -46,6 +46,7 @@ pub fn headline(t: &Texts, health: &Health) -> (Tone, String) {
     let (tone, spare) = match (health.spare, health.spare_at_most) {
         (_, None) if health.writes == WriteState::Unknown => return (tone, writes),
         (_, None | Some(0)) => (if tone == Tone::Good { Tone::Weak } else { tone }, t.t(Key::HealthSpareNone)),
+        (Some(sure @ 1..), Some(most)) if sure < most => (tone, t.fill(Key::HealthSpareAtLeast, &[("n", &sure)])),
         (Some(sure @ 1..), Some(_)) => (tone, t.fill(Key::HealthSpare, &[("n", &sure)])),
         (None | Some(0), Some(most)) => (Tone::Unknown, t.fill(Key::HealthSpareAtMost, &[("n", &most)])),
     };
@@ -194,6 +195,7 @@ mod tests {
         };
         for (found, tone, ending) in [
             (said(WriteState::Succeed, Some(2), Some(2)), Tone::Good, "survives 2 more failures."),
+            (said(WriteState::Succeed, Some(1), Some(4)), Tone::Good, "survives at least 1 more failure."),
             (said(WriteState::Ready, Some(0), Some(0)), Tone::Weak, "One more failure can stop them."),
             (said(WriteState::Succeed, Some(0), Some(1)), Tone::Unknown, "but not everything can be checked."),
             (said(WriteState::Wait(4000), Some(1), Some(1)), Tone::Bad, "for at least 4.0 s."),

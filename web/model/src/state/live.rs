@@ -95,7 +95,8 @@ impl Live {
 
     /// Whether the picture is meant to show the present, but no steps arrive any more.
     pub fn is_stale(&self) -> bool {
-        self.follows && matches!(self.connection, Connection::Lost(_) | Connection::Coming)
+        let has_state = !self.capture.borrow().steps.is_empty();
+        has_state && self.follows && matches!(self.connection, Connection::Lost(_) | Connection::Coming)
     }
 
     /// The time of the steps in milliseconds since 1970. Running servers add to it all the time, so it has no end.

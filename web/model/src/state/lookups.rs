@@ -3,6 +3,7 @@
 use crate::action::view_options::ViewAction;
 use crate::action::{LiveAction, TreeAction, View};
 use crate::live::branches::Branches;
+use crate::live::knowledge;
 use crate::live::lookups::{Answer, PROBE, Question, Topic, escaped};
 use crate::state::State;
 use zebu_core::id::ServerId;
@@ -84,9 +85,10 @@ impl State {
     pub fn health(&self) -> Option<&Health> {
         let health = self.live().filter(|live| live.is_now())?.lookups.health.as_ref()?.as_deref().ok()?;
 
-        // The next check takes seconds if it waits for a server that has just paused.
-        let mut paused = self.view.servers.iter().filter(|server| server.paused);
-        let is_outdated = paused.any(|server| health.server(server.id).is_some_and(|known| known.concerns.is_empty()));
+        // The next check takes seconds if it waits for a server that has just paused or stopped.
+        let is_down = |id| knowledge::presence(self.mirror(), id) == Presence::Down;
+        let mut halted = self.view.servers.iter().filter(|server| server.paused || is_down(server.id));
+        let is_outdated = halted.any(|server| health.server(server.id).is_some_and(|known| known.concerns.is_empty()));
         (!is_outdated).then_some(health)
     }
 
