@@ -137,7 +137,7 @@ impl Plan<'_> {
         }
         if let Some(unknown) = args.only.iter().find(|name| all().all(|stage| stage.name != name.as_str())) {
             bail!(
-                "unknown stage {unknown:?}; choose from {}",
+                "unknown stage {unknown:?}; `test`, `compat` and `bench` each have their own. Here, choose from {}",
                 all().map(|stage| stage.name).collect::<Vec<_>>().join(", ")
             );
         }

@@ -23,12 +23,21 @@ from systems import ApacheServer, tls_address, with_tls  # first, because it ext
 from certificates import Authority
 from ensemble import Ensemble
 
+
+def whole_number(variable: str, default: int) -> int:
+    text = os.environ.get(variable, str(default))
+    try:
+        return int(text)
+    except ValueError:
+        sys.exit(f"{variable} is {text!r}; set it to a whole number, such as {default}")
+
+
 # Only checks that everything works; the figures are meaningless.
 QUICK = bool(os.environ.get("QUICK"))
-ROUNDS = int(os.environ.get("ZEBU_BENCH_ROUNDS", 1 if QUICK else 9))
-SECONDS = int(os.environ.get("ZEBU_BENCH_SECONDS", 1 if QUICK else 5))
-WARM_UP = int(os.environ.get("ZEBU_BENCH_WARM_UP", 0 if QUICK else 20))
-ZNODES = int(os.environ.get("ZEBU_BENCH_ZNODES", 5000 if QUICK else 1_000_000))
+ROUNDS = whole_number("ZEBU_BENCH_ROUNDS", 1 if QUICK else 9)
+SECONDS = whole_number("ZEBU_BENCH_SECONDS", 1 if QUICK else 5)
+WARM_UP = whole_number("ZEBU_BENCH_WARM_UP", 0 if QUICK else 20)
+ZNODES = whole_number("ZEBU_BENCH_ZNODES", 5000 if QUICK else 1_000_000)
 FOLDER = pathlib.Path(os.environ["ZEBU_TEST_DIR"])
 
 # The times are those of Apache's zoo_sample.cfg. None restores a default that the tests change.

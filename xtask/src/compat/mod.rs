@@ -110,6 +110,9 @@ pub fn zebu(progress: &ProgressLine) -> Result<PathBuf> {
 /// The program in `ZEBU`, or the result of `build`.
 pub fn zebu_or(build: fn(&ProgressLine) -> Result<PathBuf>, progress: &ProgressLine) -> Result<PathBuf> {
     match std::env::var_os("ZEBU") {
+        Some(path) if !Path::new(&path).is_file() => {
+            anyhow::bail!("ZEBU is {path:?}, but there is no such file; build that program first, or unset ZEBU")
+        }
         Some(path) => std::path::absolute(path).context("ZEBU is not a valid path"),
         None => build(progress),
     }

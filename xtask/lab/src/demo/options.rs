@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::ops::RangeInclusive;
+use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 
@@ -39,6 +40,10 @@ impl Options {
         let given = values(words)?;
         let has_data = given.contains_key("--data");
         let values: BTreeMap<_, _> = DEFAULTS.into_iter().chain(given).collect();
+
+        if let Some(file) = Path::new(values["--data"]).ancestors().find(|path| has_data && path.is_file()) {
+            bail!("--data {}: {} is a file; choose a directory", values["--data"], file.display());
+        }
 
         let lab_address = lab_address(values["--http"])?;
         let clients = client_ports(values["--client-ports"])?;
@@ -154,6 +159,7 @@ mod tests {
             ("--port 80", "no option --port"),
             ("--data", "--data needs a value"),
             ("--data a --data b", "--data is given twice"),
+            ("--data Cargo.toml/demo", "Cargo.toml is a file"),
             ("--http 8000", "--http 8000: expected"),
             ("--http 127.0.0.1:0", "--http 127.0.0.1:0: expected"),
             ("--http 127.0.0.1:8081", "port 8081 is used twice, by --http and --admin-port"),
