@@ -71,7 +71,7 @@ impl Past<'_> {
                 || incident.kind == Kind::NoLeader && incident.writes != Writes::Unknown
         });
         let alarms = outages.map(|incident| unsigned(self.time_of(incident))).collect();
-        Series { alarms, ..self.load("writes", Tone::Good, &rate, &|rate| format!("{rate:.0}")) }
+        Series { alarms, ..self.load("writes", Tone::Good, &rate, &rate_in_words) }
     }
 
     fn syncs(&self) -> Series {
@@ -185,12 +185,24 @@ fn unsigned(time: Range<i64>) -> Range<u64> {
     time.start.max(0).unsigned_abs()..time.end.max(0).unsigned_abs()
 }
 
+/// A single write in a period must not be rounded to none.
+fn rate_in_words(rate: f64) -> String {
+    let decimals = usize::from(0.0 < rate && rate < 1.0);
+    format!("{rate:.decimals$}")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::texts::Lang;
     use zebu_core::id::ServerId;
     use zebu_live::incidents::Journal;
+
+    #[test]
+    fn one_write_is_more_than_none() {
+        let one_write = 1000.0 / Load::PERIOD_MS as f64;
+        assert_eq!([0.0, one_write, 12.4].map(rate_in_words), ["0", "0.1", "12"]);
+    }
 
     #[test]
     fn what_samples_cannot_show_is_unknown_and_not_zero() {
