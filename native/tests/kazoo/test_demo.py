@@ -234,6 +234,7 @@ class DemoTest(unittest.TestCase):
         shutil.rmtree(self.data / "server1")
 
         self.assertEqual(self.command(demo, "restart", server=1), (200, ""))
+        demo.says("was restarted in the lab")
         self.wait_until_all_serve(demo)
 
     def test_no_control_pretends_to_work_on_a_server_that_was_started_by_hand(self):

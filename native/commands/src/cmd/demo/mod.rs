@@ -18,6 +18,7 @@ use tokio::sync::mpsc;
 
 use crate::cmd::serve::log_filter;
 use crate::lab::collector::Collector;
+use crate::lab::command::Command;
 use crate::lab::files::{EmbeddedLab, LabFiles};
 use crate::lab::routes::{self, Live, Order};
 use crate::lab::servers::{Access, Servers};
@@ -57,7 +58,7 @@ pub struct Args {
     #[arg(long, value_name = "PORT", default_value_t = 3888)]
     election_port: u16,
     /// AdminServer port of server 1; each further server uses the next port. A server whose port is already in use runs
-    /// without its AdminServer.
+    /// without its AdminServer, and Live can't show it.
     #[arg(long, value_name = "PORT", default_value_t = 8081)]
     admin_port: u16,
     /// Serve the web lab from this directory instead of the built-in copy.
@@ -185,11 +186,7 @@ impl Demo {
                         print(&format!("all links are healed: server {id} was started by hand, and ignores cuts"));
                     }
                 }
-                Some((command, reply)) = self.orders.recv() => {
-                    let result = self.controls.execute(command, &self.plan, &mut self.children).await;
-                    // The page may have been closed.
-                    let _ = reply.send(result.map_err(|error| error.to_string()));
-                }
+                Some(order) = self.orders.recv() => self.obey(order).await,
                 ended = self.children.next_end() => {
                     print(&ended.line);
                     // Once the servers have worked, they can be restarted, and some may run outside the demo.
@@ -199,6 +196,19 @@ impl Demo {
                 }
             }
         }
+    }
+
+    async fn obey(&mut self, (command, reply): Order) {
+        let restarted = if let Command::Restart { server } = command { u16::try_from(server.0).ok() } else { None };
+        let result = self.controls.execute(command, &self.plan, &mut self.children).await;
+        if let (Ok(()), Some(id)) = (&result, restarted)
+            && let Some(pid) = self.children.pid(id)
+        {
+            print(&format!("server {id} (pid {pid}) was restarted in the lab"));
+        }
+
+        // The page may have been closed.
+        let _ = reply.send(result.map_err(|error| error.to_string()));
     }
 
     fn report(&mut self, change: Change) {
