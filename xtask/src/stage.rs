@@ -132,12 +132,12 @@ impl Plan<'_> {
     pub fn run(&self, args: &Args) -> Result<ExitCode> {
         let all = || self.groups.iter().flat_map(|group| group.beside.iter().chain(group.stages));
         if args.list {
-            all().for_each(|stage| say!("{:<16} {}", stage.name, stage.about));
+            all().for_each(|stage| say!("{:<18} {}", stage.name, stage.about));
             return Ok(ExitCode::SUCCESS);
         }
         if let Some(unknown) = args.only.iter().find(|name| all().all(|stage| stage.name != name.as_str())) {
             bail!(
-                "unknown stage {unknown:?}; `test`, `compat` and `bench` each have their own. Here, choose from {}",
+                "unknown stage {unknown:?}; with this command and these options, choose from {}",
                 all().map(|stage| stage.name).collect::<Vec<_>>().join(", ")
             );
         }

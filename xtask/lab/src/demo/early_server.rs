@@ -31,7 +31,9 @@ const WAITING: &str = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\">
     <p lang=\"zh-CN\">实验室正在构建，完成后会在这里打开。终端里可以看到进度。</p></div>\
     <div id=\"stopped\" hidden><p>The build has stopped. The terminal shows why. Run the command again to continue.</p>\
     <p lang=\"zh-CN\">构建已停止，终端里可以看到原因。再次运行该命令即可继续。</p></div>\
-    <script>const show = (runs) => { building.hidden = !runs; stopped.hidden = runs; };\
+    <script>if (!navigator.languages.some((language) => language.startsWith('zh')))\
+    document.querySelectorAll('p[lang]').forEach((text) => text.remove());\
+    const show = (runs) => { building.hidden = !runs; stopped.hidden = runs; };\
     setInterval(() => fetch(location.href, { method: 'HEAD' })\
     .then((answer) => (answer.status === 202 ? show(true) : location.reload()), () => show(false)), 1000)</script></html>";
 

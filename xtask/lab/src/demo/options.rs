@@ -97,7 +97,7 @@ fn values(words: &[String]) -> Result<BTreeMap<&str, &str>> {
     while let Some(word) = words.next() {
         let (name, value) = match word.split_once('=') {
             Some((name, value)) => (name, Some(value)),
-            None => (word, words.next()),
+            None => (word, words.next().filter(|value| !value.starts_with("--"))),
         };
         ensure!(names.contains(&name), "the demo has no option {name}; choose from {}", names.join(", "));
 
@@ -158,6 +158,7 @@ mod tests {
         for (line, message) in [
             ("--port 80", "no option --port"),
             ("--data", "--data needs a value"),
+            ("--data --log", "--data needs a value"),
             ("--data a --data b", "--data is given twice"),
             ("--data Cargo.toml/demo", "Cargo.toml is a file"),
             ("--http 8000", "--http 8000: expected"),
