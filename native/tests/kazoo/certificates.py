@@ -14,6 +14,13 @@ def name(*parts):
     return x509.Name([x509.NameAttribute(oid, value) for oid, value in parts])
 
 
+def alternative_name(host: str) -> x509.GeneralName:
+    try:
+        return x509.IPAddress(ipaddress.ip_address(host))
+    except ValueError:
+        return x509.DNSName(host)
+
+
 class Authority:
     """Signs certificates and writes them into a folder."""
 
@@ -28,7 +35,7 @@ class Authority:
     def sign(self, subject, key, is_authority=False, days=1, hosts=None, critical=(), digest=hashes.SHA256):
         now = datetime.datetime.now(datetime.timezone.utc)
         address = x509.IPAddress(ipaddress.ip_address("127.0.0.1"))
-        names = [x509.DNSName(host) for host in hosts] if hosts else [x509.DNSName("localhost"), address]
+        names = [alternative_name(host) for host in hosts] if hosts else [x509.DNSName("localhost"), address]
         builder = (
             x509.CertificateBuilder()
             .subject_name(subject)

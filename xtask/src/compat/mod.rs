@@ -17,6 +17,7 @@ mod predictions;
 mod procedures;
 mod report;
 mod shells;
+mod stories;
 mod tls;
 
 use std::path::{Path, PathBuf};
@@ -79,6 +80,11 @@ pub const STAGES: &[Stage] = &[
         name: "can-stop",
         about: "asks in random states whether a server can stop, and stops it",
         run: predictions::run_can_stop,
+    },
+    Stage {
+        name: "stories",
+        about: "200 stories of networks, disks and members, judged by Apache ZooKeeper",
+        run: stories::run,
     },
     Stage { name: "graphs", about: "twenty sets of cut links, with Zebu and with Apache ZooKeeper", run: graphs::run },
     Stage {

@@ -1,0 +1,115 @@
+"""One server of a story: its program, its configuration and its disk."""
+
+import dataclasses
+import os
+import pathlib
+
+import hosts
+from certificates import Authority
+from ensemble import Server
+from network import CLIENT_PORT, ELECTION_PORT, QUORUM_PORT, Network, bracketed, name
+
+# Half of the usual times.
+SETTINGS = {
+    "tickTime": 1000,
+    "initLimit": 10,
+    "syncLimit": 5,
+    "maxSessionTimeout": 60_000,
+    "preAllocSize": 256,
+    "admin.enableServer": "false",
+    "skipACL": "yes",
+}
+JAVA = ["java", "-Xmx96m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dzookeeper.jmx.log4j.disable=true"]
+
+
+@dataclasses.dataclass
+class MemberList:
+    voters: list[int]
+    observers: list[int]
+    has_weights: bool
+
+    @property
+    def ids(self) -> list[int]:
+        return self.voters + self.observers
+
+    def weight(self, voter: int) -> int:
+        return 2 if self.has_weights and voter == 2 else 1
+
+    def is_quorum(self, ids: list[int]) -> bool:
+        return 2 * sum(self.weight(one) for one in self.voters if one in ids) > sum(map(self.weight, self.voters))
+
+    def lines(self, network: Network, reader: int | None = None) -> list[str]:
+        lines = []
+        for one in self.ids:
+            host, role = network.listed_host(one, reader), "participant" if one in self.voters else "observer"
+            lines.append(f"server.{one}={host}:{QUORUM_PORT}:{ELECTION_PORT}:{role};{CLIENT_PORT}")
+        if self.has_weights:
+            lines.append("group.1=" + ":".join(map(str, self.voters)))
+            lines += [f"weight.{one}={self.weight(one)}" for one in self.voters]
+        return lines
+
+
+class Member(Server):
+    def __init__(self, server_id: int, program: str, network: Network, authority: Authority) -> None:
+        super().__init__(server_id, authority.folder / f"server{server_id}")
+        self.program, self.network, self.authority = program, network, authority
+        self.host, self.client_port = network.addresses(server_id)[0], CLIENT_PORT
+
+        self.folder.mkdir()
+        (self.folder / "myid").write_text(f"{server_id}\n")
+        self.set_sync_time(0)
+
+        certified = network.addresses(server_id) if network.story.addresses == "literal" else [name(server_id)]
+        (self.folder / "key.pem").write_bytes(authority.store(name(server_id), hosts=certified))
+
+    @property
+    def address(self) -> str:
+        return f"{bracketed(self.host)}:{self.client_port}"
+
+    def command(self) -> list[str]:
+        variables = [
+            f"LD_PRELOAD={pathlib.Path(os.environ['ZEBU_TEST_DIR']) / 'preload.so'}",
+            f"SYNC_TIME_FILE={self.folder / 'sync-time'}",
+            f"LOOKUP_SWITCHES={self.folder.parent}",
+            f"OWN_NAME={name(self.id)}",
+        ]
+        return [*hosts.inside(self.id), "env", *variables, *self._program()]
+
+    def _program(self) -> list[str]:
+        if self.program == "zebu":
+            return super().command()
+        class_path = os.environ["APACHE_3_9_CLASS_PATH" if self.program == "3.9" else "APACHE_CLASS_PATH"]
+        return [*JAVA, "-cp", class_path, "org.apache.zookeeper.server.quorum.QuorumPeerMain", str(self.config)]
+
+    def set_sync_time(self, seconds: float) -> None:
+        (self.folder / "sync-time.new").write_text(str(int(seconds * 1e6)))
+        (self.folder / "sync-time.new").rename(self.folder / "sync-time")
+
+    def configure(self, members: MemberList | None) -> None:
+        """Generates its configuration, as a container does. Without members it is a standalone server."""
+        for old in self.folder.glob("zoo.cfg*"):
+            old.unlink()
+
+        own = self._ensemble_settings() if members else {"clientPort": CLIENT_PORT}
+        lines = [f"{key}={value}" for key, value in (SETTINGS | {"dataDir": self.folder} | own).items()]
+        lines += members.lines(self.network, self.id) if members else []
+        self.config.write_text("\n".join(lines) + "\n")
+
+    def _ensemble_settings(self) -> dict[str, object]:
+        story = self.network.story
+        settings = {
+            "standaloneEnabled": "false",
+            "reconfigEnabled": str(story.files == "dynamic").lower(),
+            "quorumListenOnAllIPs": str(story.route == "proxy").lower(),
+        }
+        tls = {
+            "sslQuorum": "true",
+            "ssl.quorum.protocol": story.tls,
+            "ssl.quorum.enabledProtocols": story.tls,
+            "ssl.quorum.ciphersuites": "TLS_AES_128_GCM_SHA256,TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256",
+            "ssl.quorum.keyStore.location": self.folder / "key.pem",
+            "ssl.quorum.trustStore.location": self.authority.path,
+            # A proxy hides who calls.
+            "ssl.quorum.hostnameVerification": str(story.route == "direct").lower(),
+        }
+        return settings if story.tls == "plain" else settings | tls

@@ -1,0 +1,92 @@
+"""Runs seeded stories on real servers. Where Zebu doesn't serve, Apache ZooKeeper decides whether that is a fault.
+
+The environment variable ZEBU names the server program, APACHE_CLASS_PATH and APACHE_3_9_CLASS_PATH the classes of
+Apache's, and ZEBU_TEST_DIR the folder for logs and data.
+"""
+
+import argparse
+import collections
+import multiprocessing
+import os
+import pathlib
+import re
+import shutil
+import sys
+from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+
+COMPAT = pathlib.Path(__file__).resolve().parents[1]
+sys.path += [str(COMPAT / "faults"), str(COMPAT.parent / "tests/kazoo")]
+
+from choices import Story, draw  # noqa: E402
+from hosts import run  # noqa: E402
+from telling import Ending, Result, Telling  # noqa: E402
+
+FOLDER = pathlib.Path(os.environ["ZEBU_TEST_DIR"])
+REASON = re.compile(r"no leader for \d+ seconds: .*|ERROR .*")
+# These steps can lose data, so they are wrong for an ensemble that recovers by itself.
+DRASTIC_ADVICE = re.compile(r"no leader for .*(To continue with it|Choose the right one|without these transactions).*")
+
+
+def tell(story: Story, is_oracle: bool, folder: pathlib.Path) -> Result:
+    folder.mkdir(parents=True)
+    return Telling(story, is_oracle, folder).tell()
+
+
+def tell_apart(story: Story, is_oracle: bool) -> Result:
+    """Each telling needs a process of its own, for its namespaces."""
+    folder = FOLDER / str(story) / ("apache" if is_oracle else "zebu")
+    with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as process:
+        return process.submit(tell, story, is_oracle, folder).result()
+
+
+def logged(story: Story, pattern: re.Pattern[str]) -> str | None:
+    logs = sorted((FOLDER / str(story)).glob("zebu/*/zebu.log"))
+    found = [match[0] for log in logs for match in pattern.finditer(log.read_text(errors="replace"))]
+    return found[-1] if found else None
+
+
+def judge(story: Story) -> tuple[str, str]:
+    """The verdict, and what it rests on."""
+    ours = tell_apart(story, is_oracle=False)
+    if ours.ending == Ending.SERVES:
+        advice = logged(story, DRASTIC_ADVICE)
+        return ("FAILED", f"wrong advice: {advice}") if advice else ("serves", f"after {ours.seconds:.1f} s")
+
+    facts = f"Zebu {ours.ending} ({ours.details})"
+    if ours.ending != Ending.REFUSES:
+        return "FAILED", facts
+
+    theirs, reason = tell_apart(story, is_oracle=True), logged(story, REASON)
+    facts += f"; Apache {theirs.ending} ({theirs.details}). The log: {reason or 'no reason'}"
+    owes_reason = "(zebu)" in ours.details and not reason
+    return "FAILED" if theirs.ending in (Ending.SERVES, Ending.DAMAGES) or owes_reason else "refuses", facts
+
+
+def run_story(story: Story) -> str:
+    verdict, facts = judge(story)
+    print(f"{verdict} {story}: {facts}", flush=True)
+    if verdict == "serves":
+        shutil.rmtree(FOLDER / str(story))
+    return verdict
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("only", nargs="*", type=Story.named, help="stories by name, such as 5,ipv6,all-restart")
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--count", type=int, default=200, help="the least number of stories")
+    parser.add_argument("--jobs", type=int, default=8, help="the number of stories that run at the same time")
+    options = parser.parse_args()
+
+    sources = [COMPAT / "stories/lookups.c", COMPAT / "predictions/sync_time.c"]
+    run("cc", "-shared", "-fPIC", *sources, "-o", FOLDER / "preload.so", "-ldl")
+    with ThreadPoolExecutor(options.jobs) as pool:
+        verdicts = collections.Counter(pool.map(run_story, options.only or draw(options.seed, options.count)))
+
+    print(f"\nZebu refuses in {verdicts['refuses']} stories in which Apache loses writes or doesn't serve either.")
+    print(f"{verdicts.total() - verdicts['FAILED']} passed, {verdicts['FAILED']} failed")
+    return int(verdicts["FAILED"] > 0)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

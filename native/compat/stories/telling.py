@@ -1,0 +1,272 @@
+"""Carries out one story on real servers."""
+
+import dataclasses
+import enum
+import os
+import pathlib
+import random
+import shutil
+import subprocess
+import time
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+
+from certificates import Authority
+from choices import Story
+from member import Member, MemberList
+from network import Network
+from writer import FAILURES, TIMEOUT, Writer, session
+
+OBSERVER = 9
+# Like three seconds with the usual timeouts.
+SLOW_SYNC = 1.5
+# More transactions than a leader keeps in memory.
+FAR = 700
+
+
+class Ending(enum.StrEnum):
+    SERVES = "serves"
+    REFUSES = "does not serve"
+    LOSES = "loses writes"
+    DAMAGES = "leaves damaged files"
+
+
+@dataclasses.dataclass
+class Result:
+    ending: Ending
+    details: str
+    # From the event until all servers have taken a write.
+    seconds: float = 0
+
+
+class EndedError(Exception):
+    """The story can't go on. The argument is its result."""
+
+
+class Telling:
+    def __init__(self, story: Story, is_oracle: bool, folder: pathlib.Path) -> None:
+        self.story, self.folder, self.chance = story, folder, random.Random(str(story))
+        self.step, self.writer = "first start", Writer()
+        self.patience = 90 if "slow" in str(story) else 40
+
+        voters = int(story.voters)
+        self.final = self._list_of(voters)
+        self.first = self._list_of(self._first_size(voters))
+        ids = sorted({*self.first.ids, *self.final.ids})
+
+        self.network, authority = Network(story, ids, folder), Authority(folder)
+        programs = self._programs(ids, is_oracle)
+        self.servers = {one: Member(one, programs[one], self.network, authority) for one in ids}
+
+    def _list_of(self, voters: int) -> MemberList:
+        story = self.story
+        needs_two = story.programs != "zebu" or story.event == "far-behind" or story.state == "emptied-disk"
+        has_observer = story.roles == "observer" or (story.voters == "1" and needs_two)
+        return MemberList(list(range(1, voters + 1)), [OBSERVER] * has_observer, story.roles == "weights")
+
+    def _first_size(self, voters: int) -> int:
+        if self.story.state.startswith("grown") or self.story.state == "old-file":
+            return {2: 1, 3: 1, 4: 3, 5: 3}[voters]
+        return voters + self.story.state.startswith("shrunk")
+
+    def _programs(self, ids: list[int], is_oracle: bool) -> dict[int, str]:
+        mixed = self.chance.sample(self.final.ids, len(self.final.ids) // 2)
+        if is_oracle:
+            return dict.fromkeys(ids, self.story.programs.replace("zebu", "3.8"))
+        return {one: self.story.programs if one in mixed else "zebu" for one in ids}
+
+    def tell(self) -> Result:
+        try:
+            self._begin()
+            self.step = self.story.state
+            self._reach_state()
+
+            self.step = self.story.event
+            (self.folder / self.story.lookups).touch()
+            self._cause_event()
+            began = time.monotonic()
+            self._require_service()
+            seconds = time.monotonic() - began
+        except EndedError as ended:
+            return ended.args[0]
+        finally:
+            self.writer.ended.set()
+            self._kill(list(self.servers))
+        return self._damage() or Result(Ending.SERVES, f"{len(self.writer.acknowledged)} writes", seconds)
+
+    def _begin(self) -> None:
+        if self.story.state == "ran-alone":
+            self._run_alone()
+        self._start(self.first.ids, self.first)
+        self._use(self.first.ids)
+        self._require_service()
+        self.writer.start()
+
+    def _run_alone(self) -> None:
+        """A package has started each server before it was configured, one of them twice. Only server 1 had clients."""
+        for server in [*self.servers.values(), self.chance.choice(list(self.servers.values()))]:
+            self._start([server.id], None)
+            self._wait(f"server {server.id} alone", server.mode)
+            if server.id == 1:
+                self._require_write(server)
+            server.stop()
+
+    def _reach_state(self) -> None:
+        match self.story.state:
+            case "all-slow-disks":
+                self._slow_down(self.final.ids)
+            case "some-slow-disks":
+                self._slow_down(self.chance.sample(self.final.voters, (len(self.final.voters) + 1) // 2))
+            case "emptied-disk":
+                self._empty_disk()
+            case "regenerated-files":
+                self._restart_in_turn(self.final)
+            case "grown-by-files" | "shrunk-by-files":
+                self._change_files()
+            case "grown-by-reconfig" | "shrunk-by-reconfig":
+                self._reconfigure()
+            case "old-file":
+                self._return_with_old_file()
+        self._require_service()
+
+    def _slow_down(self, ids: list[int]) -> None:
+        for one in ids:
+            self.servers[one].set_sync_time(SLOW_SYNC)
+
+    def _empty_disk(self) -> None:
+        server = self._learner()
+        server.kill()
+        shutil.rmtree(server.folder / "version-2")
+        server.start()
+
+    def _restart_in_turn(self, members: MemberList) -> None:
+        for one in members.ids:
+            self._kill([one])
+            self._start([one], members)
+            self._require_service()
+
+    def _change_files(self) -> None:
+        self._use(self.final.ids)
+        self._kill([one for one in self.first.ids if one not in self.final.ids])
+        if self.story.files == "static" and min(len(self.first.voters), len(self.final.voters)) >= 3:
+            self._start([one for one in self.final.ids if one not in self.first.ids], self.final)
+            self._require_service()
+            self._restart_in_turn(self.final)
+        else:
+            self._kill(self.first.ids)
+            self._start(self.final.ids, self.final)
+
+    def _reconfigure(self) -> None:
+        for one in [one for one in self.final.ids if one not in self.first.ids]:
+            self._start([one], dataclasses.replace(self._list_of(one - 1), observers=[one, *self.final.observers]))
+            self._require_write(self.servers[one])
+            self._request_members(self._list_of(one))
+        if len(self.final.ids) < len(self.first.ids):
+            self._request_members(self.final)
+        self._kill([one for one in self.first.ids if one not in self.final.ids])
+
+    def _request_members(self, members: MemberList) -> None:
+        def is_confirmed() -> bool:
+            try:
+                with session(self.servers[1]) as client:
+                    client.reconfig_async(None, None, ",".join(members.lines(self.network)), -1).get(timeout=TIMEOUT)
+            except FAILURES:
+                return False
+            return True
+
+        self._wait("reconfig", is_confirmed)
+        self._use(members.ids)
+        self._require_service()
+
+    def _return_with_old_file(self) -> None:
+        """Server 1 may then lead by itself, so clients avoid it. The others must go on if they are a quorum."""
+        grow = self._reconfigure if self.story.files == "dynamic" else self._change_files
+        grow()
+        self._require_service()
+
+        others = self.final.ids[1:]
+        self._use(others)
+        self._kill([1])
+        if self.final.is_quorum(others):
+            self._require_service()
+        self._start([1], self.first)
+        time.sleep(3)
+
+    def _cause_event(self) -> None:
+        match self.story.event:
+            case "leader-killed":
+                leader = self._leader()
+                leader.kill()
+                if not self._has_quorum():
+                    leader.start()
+            case "far-behind":
+                learner = self._learner()
+                learner.kill()
+                if self._has_quorum():
+                    self._require_write(self._running()[0], FAR)
+                learner.start()
+            case "all-restart":
+                self._kill(self.final.ids)
+                for one in self.final.ids:
+                    self.servers[one].start()
+
+    def _start(self, ids: list[int], members: MemberList | None) -> None:
+        for one in ids:
+            self.servers[one].configure(members)
+            self.servers[one].start()
+
+    def _kill(self, ids: list[int]) -> None:
+        for one in ids:
+            if self.servers[one].process:
+                self.servers[one].kill()
+
+    def _use(self, ids: list[int]) -> None:
+        self.writer.members = [self.servers[one] for one in ids]
+
+    def _running(self) -> list[Member]:
+        return [server for server in self.writer.members if server.process]
+
+    def _has_quorum(self) -> bool:
+        return self.final.is_quorum([server.id for server in self._running()])
+
+    def _leader(self) -> Member:
+        servers = [*self._running(), *self.servers.values()]
+        return self._wait("a leader", lambda: next((one for one in servers if one.mode() == "leader"), None))
+
+    def _learner(self) -> Member:
+        leader = self._leader()
+        return self.chance.choice([server for server in self._running() if server is not leader] or [leader])
+
+    def _wait(self, what: str, condition: Callable[[], object]) -> object:
+        end = time.monotonic() + self.patience
+        while not (value := condition()):
+            if time.monotonic() > end:
+                raise EndedError(Result(Ending.REFUSES, f"{self.step}, {what}"))
+            time.sleep(0.25)
+        return value
+
+    def _require_write(self, server: Member, count: int = 1) -> None:
+        def has_all() -> bool:
+            missing = self.writer.missing_at(server, count)
+            if missing:
+                raise EndedError(Result(Ending.LOSES, f"{self.step}, server {server.id} lacks {len(missing)}"))
+            return missing is not None
+
+        self._wait(f"server {server.id} ({server.program})", has_all)
+
+    def _require_service(self) -> None:
+        """Each running member takes a write, and has all that were acknowledged. A loss outweighs a refusal."""
+        with ThreadPoolExecutor(len(self.servers)) as pool:
+            checks = [pool.submit(self._require_write, server) for server in self._running()]
+
+        errors = [error for check in checks if (error := check.exception())]
+        if errors:
+            raise min(errors, key=lambda error: isinstance(error, EndedError) and error.args[0].ending != Ending.LOSES)
+
+    def _damage(self) -> Result | None:
+        for one in self.final.ids:
+            command = [os.environ["ZEBU"], "data", "verify", self.servers[one].folder]
+            done = subprocess.run(command, capture_output=True, text=True, check=False)
+            if done.returncode != 0:
+                return Result(Ending.DAMAGES, f"server {one}: {(done.stdout + done.stderr).strip()[-300:]}")
+        return None
