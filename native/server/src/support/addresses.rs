@@ -2,10 +2,11 @@
 //!
 //! Apache's server uses only the first address of a name. Zebu begins with the same one, and also uses the others.
 
+use super::host_names::HOST_NAMES;
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
-use tokio::net::{TcpStream, lookup_host};
+use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 
 /// How long another address may take after one has refused. The server is most likely stopped then.
@@ -39,8 +40,11 @@ pub(crate) enum ConnectError {
 impl IpPreference {
     /// The addresses of a host, the preferred one first.
     pub(crate) async fn resolve(self, host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
-        let addresses = self.arrange(lookup_host((host, port)).await?.collect());
-        if addresses.is_empty() { Err(io::Error::other("no addresses found")) } else { Ok(addresses) }
+        let mut addresses = HOST_NAMES.addresses(host).await?;
+        for address in &mut addresses {
+            address.set_port(port);
+        }
+        Ok(self.arrange(addresses))
     }
 
     fn arrange(self, mut addresses: Vec<SocketAddr>) -> Vec<SocketAddr> {
@@ -65,7 +69,8 @@ impl IpPreference {
     /// Connects to the first address of a host that answers, within `limit` for all of them.
     pub(crate) async fn connect(self, host: &str, port: u16, limit: Duration) -> Result<TcpStream, ConnectError> {
         let end = Instant::now() + limit;
-        let addresses = timeout(limit, self.resolve(host, port)).await.map_err(|_| ConnectError::Silent)?;
+        let addresses = timeout(limit, self.resolve(host, port)).await;
+        let addresses = addresses.unwrap_or_else(|_| Err(io::Error::other("the name server doesn't answer")));
         connect_any(&addresses.map_err(ConnectError::NoAddress)?, end).await
     }
 }

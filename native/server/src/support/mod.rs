@@ -4,6 +4,7 @@ pub mod addresses;
 pub mod clock;
 pub mod entropy;
 pub mod files;
+pub(crate) mod host_names;
 pub(crate) mod mailbox;
 pub(crate) mod memory_limit;
 pub mod printable;

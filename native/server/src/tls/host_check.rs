@@ -3,6 +3,7 @@
 use super::certificate::Host;
 use super::explain::Flaw;
 use crate::config_file::TlsCfg;
+use crate::support::host_names::HOST_NAMES;
 use std::net::{IpAddr, ToSocketAddrs as _};
 use tracing::debug;
 
@@ -38,6 +39,13 @@ impl HostCheck {
         if self.known.iter().any(is_covered) {
             return Ok(());
         }
+
+        // The name of a member is known to resolve to its address, also while the name server is down.
+        let remembered = self.look_up.map(|address| HOST_NAMES.names_of(address)).unwrap_or_default();
+        if remembered.iter().any(|name| is_covered(&Host::parse(name))) {
+            return Ok(());
+        }
+
         // rustls verifies synchronously, and only a failure within the handshake is reported to the peer.
         let found = self.look_up.and_then(|address| tokio::task::block_in_place(|| name_of(address)));
         if found.as_ref().is_some_and(is_covered) {

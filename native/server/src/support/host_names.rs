@@ -1,0 +1,136 @@
+//! Looks up host names, and remembers the answers. So an ensemble can elect a leader while its name server is down or slow.
+
+use parking_lot::Mutex;
+use std::collections::BTreeMap;
+use std::io;
+use std::net::{SocketAddr, ToSocketAddrs as _};
+use std::time::Duration;
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout_at};
+
+/// How long a lookup may take before the last answer is used instead. It goes on, for the next connection.
+const MAX_WAIT: Duration = Duration::from_millis(100);
+
+/// Peers state their own names, so the number of names needs a limit.
+const MAX_NAMES: usize = 1024;
+
+/// The names that this process has looked up.
+pub(crate) static HOST_NAMES: HostNames = HostNames::new(|host| Ok((host, 0).to_socket_addrs()?.collect()));
+
+type Resolver = fn(&str) -> io::Result<Vec<SocketAddr>>;
+
+pub(crate) struct HostNames {
+    resolver: Resolver,
+    names: Mutex<BTreeMap<String, watch::Sender<Name>>>,
+}
+
+#[derive(Default)]
+struct Name {
+    /// The last answer that had any.
+    addresses: Vec<SocketAddr>,
+    last_error: Option<String>,
+    /// When the lookup began that is under way.
+    asked_at: Option<Instant>,
+}
+
+impl HostNames {
+    const fn new(resolver: Resolver) -> HostNames {
+        HostNames { resolver, names: Mutex::new(BTreeMap::new()) }
+    }
+
+    /// The addresses of a host, with port 0: the present ones if a lookup finds them at once, or else the last known ones.
+    pub(crate) async fn addresses(&self, host: &str) -> io::Result<Vec<SocketAddr>> {
+        if let Ok(ip) = host.parse() {
+            return Ok(vec![SocketAddr::new(ip, 0)]);
+        }
+
+        let (name, asked_at) = self.look_up(host)?;
+        let mut changes = name.subscribe();
+        if timeout_at(asked_at + MAX_WAIT, changes.wait_for(|name| name.asked_at != Some(asked_at))).await.is_err() {
+            let has_answer = |name: &Name| name.asked_at != Some(asked_at) || !name.addresses.is_empty();
+            changes.wait_for(has_answer).await.map_err(io::Error::other)?;
+        }
+
+        let Name { addresses, last_error, .. } = &*name.borrow();
+        if addresses.is_empty() {
+            return Err(io::Error::other(last_error.as_deref().unwrap_or("no addresses found")));
+        }
+        Ok(addresses.clone())
+    }
+
+    /// The names whose last answer had this address.
+    #[cfg(feature = "tls")]
+    pub(crate) fn names_of(&self, ip: std::net::IpAddr) -> Vec<String> {
+        let has_it = |name: &watch::Sender<Name>| name.borrow().addresses.iter().any(|address| address.ip() == ip);
+        self.names.lock().iter().filter(|(_, name)| has_it(name)).map(|(host, _)| host.clone()).collect()
+    }
+
+    /// Begins a lookup, unless one is under way. Also returns when it began.
+    fn look_up(&self, host: &str) -> io::Result<(watch::Sender<Name>, Instant)> {
+        let mut names = self.names.lock();
+        let has_room = names.len() < MAX_NAMES || names.contains_key(host);
+        let name = if has_room { names.entry(host.into()).or_default().clone() } else { watch::Sender::default() };
+        let under_way = name.borrow().asked_at;
+        if let Some(asked_at) = under_way {
+            return Ok((name, asked_at));
+        }
+
+        let asked_at = Instant::now();
+        name.send_modify(|name| name.asked_at = Some(asked_at));
+
+        // A thread of the runtime would delay the server's stop until the lookup ends.
+        let (resolver, host, answered) = (self.resolver, host.to_owned(), name.clone());
+        let thread = std::thread::Builder::new().name("zebu-lookup".into()).spawn(move || {
+            let answer = resolver(&host);
+            answered.send_modify(|name| name.record(answer));
+        });
+        thread.inspect_err(|_| name.send_modify(|name| name.asked_at = None))?;
+        Ok((name, asked_at))
+    }
+}
+
+impl Name {
+    fn record(&mut self, answer: io::Result<Vec<SocketAddr>>) {
+        self.asked_at = None;
+        match answer {
+            Ok(addresses) if addresses.is_empty() => {}
+            Ok(addresses) => self.addresses = addresses,
+            Err(error) => self.last_error = Some(error.to_string()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_answer_serves_while_lookups_fail_or_hang() {
+        static ANSWER: Mutex<Option<u8>> = Mutex::new(None);
+        let names = HostNames::new(|_| {
+            let last = ANSWER.lock().ok_or_else(|| io::Error::other("no name server"))?;
+            Ok(vec![([127, 0, 0, last], 0).into()])
+        });
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
+        let found = || match runtime.block_on(names.addresses("zk1")) {
+            Ok(addresses) => addresses[0].ip().to_string(),
+            Err(error) => error.to_string(),
+        };
+
+        for (answer, expected) in [(None, "no name server"), (Some(1), "127.0.0.1"), (None, "127.0.0.1")] {
+            *ANSWER.lock() = answer;
+            assert_eq!(found(), expected);
+        }
+
+        let mut hanging = ANSWER.lock();
+        assert_eq!(found(), "127.0.0.1");
+
+        // The machine has moved.
+        *hanging = Some(2);
+        drop(hanging);
+        let end = Instant::now() + Duration::from_secs(60);
+        while found() != "127.0.0.2" {
+            assert!(Instant::now() < end, "the new address is never used");
+        }
+    }
+}
