@@ -58,8 +58,9 @@ pub fn read(dir: &Path, name: &str) -> Result<Option<Epoch>, EpochError> {
 pub fn write(dir: &Path, name: &'static str, epoch: Epoch) -> Result<(), FileError> {
     let mut record = Record::read(dir)?;
     // A crash before the record is written leaves a file that is not the one in the record, with a higher number.
+    // So an election needn't wait for its syncs.
     record.put(write_file(dir, name, epoch)?);
-    record.write(dir)
+    files::write_unsynced(&dir.join(RECORD), record.encode().as_bytes())
 }
 
 fn write_file(dir: &Path, name: &'static str, epoch: Epoch) -> Result<EpochFile, FileError> {
@@ -93,7 +94,7 @@ impl Epochs {
             warn!("{}: {why}; restored epoch {epoch} from {RECORD}", dir.join(name).display());
             record.put(write_file(dir, name, *epoch)?);
         }
-        record.write(dir)
+        files::write_whole(&dir.join(RECORD), record.encode().as_bytes())
     }
 }
 
@@ -230,14 +231,14 @@ impl Record {
         self.0.push(known);
     }
 
-    fn write(&self, dir: &Path) -> Result<(), FileError> {
+    fn encode(&self) -> String {
         let mut lines = String::new();
         for EpochFile { name, epoch, file } in &self.0 {
             let gap = if lines.is_empty() { "" } else { "\n" };
             // Writing to a string can't fail.
             let _ = write!(lines, "{gap}{name} {} {} {}", epoch.0, file.inode, file.born);
         }
-        files::write_whole(&dir.join(RECORD), files::with_checksum(&lines).as_bytes())
+        files::with_checksum(&lines)
     }
 }
 

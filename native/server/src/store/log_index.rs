@@ -8,10 +8,8 @@
 //! epoch. So the index also has the epochs, and is ignored if the epoch files differ.
 
 use super::epochs;
-use crate::platform::file::rename;
 use crate::support::files::{self, FileError};
 use std::collections::BTreeSet;
-use std::io::Write as _;
 use std::ops::Bound;
 use std::path::Path;
 use std::{fs, io};
@@ -69,12 +67,7 @@ impl LogIndex {
 
     /// Writes an index to which transactions were only added. Without a sync, no client waits for the disk.
     pub fn write_unsynced(&self, log_dir: &Path) -> Result<(), FileError> {
-        let path = log_dir.join(NAME);
-        let beside = files::beside(&path);
-        let written = files::create_temporary(&beside, &path)
-            .and_then(|mut file| file.write_all(self.encode().as_bytes()))
-            .and_then(|()| rename(&beside, &path));
-        written.map_err(FileError::new("can't write", &path))
+        files::write_unsynced(&log_dir.join(NAME), self.encode().as_bytes())
     }
 
     fn encode(&self) -> String {

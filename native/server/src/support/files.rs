@@ -172,6 +172,15 @@ pub(crate) fn write_whole_like(path: &Path, model: &Path, bytes: &[u8]) -> Resul
     writer.commit()
 }
 
+/// Replaces the content of `path` without waiting for the disk. After a power failure the file may be old or incomplete.
+pub(crate) fn write_unsynced(path: &Path, bytes: &[u8]) -> Result<(), FileError> {
+    let beside = beside(path);
+    let written = create_temporary(&beside, path)
+        .and_then(|mut file| file.write_all(bytes))
+        .and_then(|()| platform::file::rename(&beside, path));
+    written.map_err(FileError::new("can't write", path))
+}
+
 /// The name that a file has until it is complete.
 pub fn beside(path: &Path) -> PathBuf {
     let mut name = path.as_os_str().to_owned();

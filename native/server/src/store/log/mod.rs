@@ -73,8 +73,6 @@ struct OpenLog {
     zeroed: u64,
     /// The moving average of the size of a write.
     usual_write: usize,
-    /// The file's name is not durable yet.
-    new: bool,
     unsynced: bool,
     /// The seal is written after the last record.
     sealed: bool,
@@ -133,7 +131,6 @@ impl LogWriter {
         let encoder = LogEncoder::begin(random, &mut header);
         file.append(&header).map_err(FileError::new("can't write", &path))?;
         let size = HEADER_SIZE as u64;
-        let (new, unsynced, sealed) = (true, true, false);
         self.file = Some(OpenLog {
             file,
             path,
@@ -145,11 +142,25 @@ impl LogWriter {
             size,
             zeroed: 0,
             usual_write: 0,
-            new,
-            unsynced,
-            sealed,
+            unsynced: true,
+            sealed: false,
         });
-        self.flush().map(drop)
+        self.sync_new_file()
+    }
+
+    /// Syncs the header and the file's name at the same time. The first record waits for them, and on a slow disk three
+    /// syncs in a row would look like a disk that hangs.
+    fn sync_new_file(&mut self) -> Result<(), FileError> {
+        let dir = self.dir.clone();
+        std::thread::scope(|scope| {
+            let name = std::thread::Builder::new().spawn_scoped(scope, || files::sync_dir(&dir));
+            self.flush()?;
+            match name {
+                Ok(thread) => thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
+                // Without a thread it only takes longer.
+                Err(_) => files::sync_dir(&dir),
+            }
+        })
     }
 
     fn write_out(&mut self) -> Result<(), FileError> {
@@ -209,9 +220,6 @@ impl LogWriter {
                 warn!("slow disk: syncing {} took {} ms; writes were delayed", log.path.display(), took.as_millis());
             }
             synced = Some(took);
-        }
-        if std::mem::take(&mut log.new) {
-            files::sync_dir(&self.dir)?;
         }
         log.unsynced = false;
         if self.force_sync {
