@@ -130,15 +130,7 @@ impl Peer {
         let (Role::Leading(leader), Some(patience)) = (&self.role, &self.patience) else { return Ok(()) };
         let followers = patience.possible_followers(&self.state, leader, now);
         if self.state.members.has_quorum(&followers) {
-            // Slow disks get all of `initLimit`, but not one that the others can do without.
-            let is_late =
-                leader.awaits_own_disk() && now.since(patience.began) >= self.state.config.quick_discovery_time();
-            let others = followers.into_iter().filter(|voter| *voter != self.state.config.id);
-            return if is_late && self.state.members.has_quorum(&others.collect()) {
-                Err(StandDown::DiskHangs)
-            } else {
-                Ok(())
-            };
+            return Ok(());
         }
 
         let mut others = self.state.all_heard(now).filter(|(server, _)| !followers.contains(server));

@@ -3,7 +3,6 @@
 use super::learners::{LearnerConn, LearnerStep, unexpected};
 use super::{Leader, Stage};
 use crate::collections::BTreeSet;
-use crate::config::Config;
 use crate::config::{BrokenRule, MemberKind};
 use crate::effect::DropReason;
 use crate::error::Violation;
@@ -279,13 +278,7 @@ impl PeerState {
         if self.has_slow_disks || !self.edition.has_contacts() {
             return config.init_time();
         }
-        config.quick_discovery_time()
-    }
-}
-
-impl Config {
-    pub(in crate::zab) fn quick_discovery_time(&self) -> Duration {
-        self.sync_time().max(self.silence_limit()).min(self.init_time())
+        config.sync_time().max(config.silence_limit()).min(config.init_time())
     }
 }
 

@@ -118,11 +118,6 @@ impl Leader {
         }
     }
 
-    /// Whether its own promise is not on its disk yet.
-    pub(super) fn awaits_own_disk(&self) -> bool {
-        matches!(self.stage, Stage::Promising { .. })
-    }
-
     pub(super) fn phase(&self) -> PhaseName {
         match self.stage {
             Stage::Discovery { .. } | Stage::Promising { .. } | Stage::Agreeing { .. } => PhaseName::Discovery,
