@@ -179,7 +179,6 @@ class HostileLearners(HostileTest):
         absent.stop()
         del self.sizes[absent.id]
         leader = self.ensemble.leader()
-        epoch = leader.zxid() >> 32
 
         def waiting(*sent):
             """Sent when NEWLEADER has come."""
@@ -197,23 +196,9 @@ class HostileLearners(HostileTest):
 
             return case
 
-        other = "ACK with another zxid than NEWLEADER"
         last = leader.zxid() + 1_000_000
         self.try_each([
-            ("ACK of an old NEWLEADER", waiting(packet(ACK, start_of(epoch - 1))), other),
-            ("ACK of a NEWLEADER to come", waiting(packet(ACK, start_of(epoch + 1))), other),
-            ("ACK of a transaction before NEWLEADER's", waiting(packet(ACK, start_of(epoch) + 1)), other),
             ("REQUEST before UPTODATE", waiting(request(0, 0, 1)), "got REQUEST, expected ACK of NEWLEADER"),
-            ("ACK of what was never proposed", live(packet(ACK, last)), "got ACK of"),
-            ("ACK of an epoch to come", live(packet(ACK, start_of(epoch + 1) + 1)), "got ACK of"),
-            ("greets again", live(follower_info(absent.id)), "got FOLLOWERINFO, expected ACK"),
-            ("agrees again", live(ack_epoch(0)), "got ACKEPOCH, expected ACK"),
-            ("PROPOSAL of its own", live(packet(PROPOSAL, last, set_data_txn(last))), "got PROPOSAL, expected ACK"),
-            ("COMMIT of its own", live(packet(COMMIT, last)), "got COMMIT, expected ACK"),
-            ("INFORM of its own", live(packet(INFORM, last, set_data_txn(last))), "got INFORM, expected ACK"),
-            ("LEADERINFO of its own", live(leader_info(epoch + 1)), "got LEADERINFO, expected ACK"),
-            ("NEWLEADER of its own", live(packet(NEWLEADER, start_of(epoch + 1))), "got NEWLEADER, expected ACK"),
-            ("UPTODATE of its own", live(packet(UPTODATE)), "got UPTODATE, expected ACK"),
             ("SNAP of its own", live(packet(SNAP, last)), "a type other than SNAP"),
             ("half a session in PING", live(packet(PING, 0, bytes(5))), "PING's"),
             ("half a REVALIDATE", live(packet(REVALIDATE, -1, bytes(11))), "REVALIDATE's"),
@@ -233,6 +218,10 @@ class HostileLearners(HostileTest):
         connection = self.joins(leader, absent.id)
         old = [packet(ACK, zxid) for zxid in range(leader.zxid() - 15, leader.zxid() + 1)]
         connection.send(*old, *reversed(old), *old, packet(99, 0, b"?"))
+        last, later = leader.zxid() + 1_000_000, (leader.zxid() >> 32) + 1
+        connection.send(packet(ACK, last), packet(ACK, start_of(later) + 1), follower_info(absent.id, later), ack_epoch(0))
+        connection.send(*(packet(kind, last, set_data_txn(last)) for kind in (PROPOSAL, INFORM)), packet(COMMIT, last))
+        connection.send(leader_info(later), packet(NEWLEADER, start_of(later)), packet(UPTODATE))
         # Sessions that nobody has, and one that a client has elsewhere: that one goes on.
         session, _ = self.client.client_id
         nobodys = 0x7A7A7A7A

@@ -4,13 +4,10 @@ use super::Leader;
 use super::learners::LearnerStep;
 use crate::collections::BTreeSet;
 use crate::config::BrokenRule;
-use crate::effect::DropReason;
-use crate::error::Violation;
 use crate::id::{ConnId, ServerId, Zxid};
 use crate::protocol_event::ProtocolEvent;
 use crate::wire::peer::PeerMsg;
 use crate::zab::state::{PeerState, RoleOutcome, StepContext, change_in};
-use alloc::format;
 use bytes::Bytes;
 use core::ops::Bound;
 
@@ -47,23 +44,14 @@ impl Leader {
     }
 
     /// ACK: a follower has the proposal on its disk. An ACK with the counter 0 answers UPTODATE instead.
-    pub(super) fn on_ack(
-        &mut self,
-        state: &mut PeerState,
-        conn: ConnId,
-        zxid: Zxid,
-        cx: &mut StepContext<'_>,
-    ) -> Result<(), DropReason> {
-        let Some(learner) = self.learners.get_mut(&conn) else { return Ok(()) };
+    pub(super) fn on_ack(&mut self, state: &mut PeerState, conn: ConnId, zxid: Zxid, cx: &mut StepContext<'_>) {
+        let Some(learner) = self.learners.get_mut(&conn) else { return };
         debug_assert!(learner.step.gets_proposals(), "only a learner with this leader's history counts");
         let (server, votes) = (learner.server, learner.votes);
 
-        let last = self.last_proposed.max(state.history.last());
-        if zxid > last && zxid.counter() != 0 {
-            return Err(DropReason::Violation(Violation::Unexpected {
-                got: format!("ACK of {zxid}"),
-                expected: format!("an ACK up to {last}, the last proposal"),
-            }));
+        // Apache's leader also ignores an ACK of something that it has not proposed.
+        if zxid > self.last_proposed.max(state.history.last()) {
+            return;
         }
 
         if learner.step == LearnerStep::Serving && zxid.counter() == 0 {
@@ -78,7 +66,6 @@ impl Leader {
             }
             self.acknowledge(state, server, zxid, cx);
         }
-        Ok(())
     }
 
     /// Counts an acknowledgement and commits what now has a quorum.

@@ -1,6 +1,6 @@
 //! Discovery and synchronisation: an elected server gets an epoch of its own, and commits its history.
 
-use super::learners::{LearnerConn, LearnerStep, unexpected};
+use super::learners::{LearnerConn, LearnerStep};
 use super::{Leader, Stage};
 use crate::collections::BTreeSet;
 use crate::config::{BrokenRule, MemberKind};
@@ -70,7 +70,7 @@ impl Leader {
     ) -> Result<(), DropReason> {
         let server = info.server;
         if let Some(learner) = self.learners.get(&conn) {
-            return Err(unexpected("FOLLOWERINFO", learner.step));
+            return learner.step.on_stray_packet("FOLLOWERINFO");
         }
         check_identity(state, server, follower)?;
         check_claims(state, accepted, info)?;
@@ -210,13 +210,17 @@ impl Leader {
     /// The ACK of NEWLEADER: the learner has history and epoch on its disk.
     ///
     /// It gets UPTODATE only once the leader is established. Until then its clients could read uncommitted data.
+    ///
+    /// Apache's followers may acknowledge proposals first (ZOOKEEPER-4685), and don't repeat that. These count only after
+    /// NEWLEADER: without the epoch, a vote of that follower would not protect them.
     pub(super) fn on_new_leader_ack(
         &mut self,
+        state: &mut PeerState,
         conn: ConnId,
         zxid: Zxid,
         cx: &mut StepContext<'_>,
-    ) -> Result<(), DropReason> {
-        let Some(learner) = self.learners.get_mut(&conn) else { return Ok(()) };
+    ) {
+        let Some(learner) = self.learners.get_mut(&conn) else { return };
         debug_assert_eq!(learner.step, LearnerStep::Syncing, "NEWLEADER was not sent");
         let (server, votes) = (learner.server, learner.votes);
 
@@ -233,10 +237,15 @@ impl Leader {
                 learner.oldest_unacked = learner.oldest_unacked.map(|(zxid, _)| (zxid, cx.now.mono));
                 cx.send(conn, PeerMsg::UpToDate);
                 self.pings.join(conn, server, votes, cx.now.mono);
+
+                let early = self.outstanding.range(..=learner.early_ack.take().unwrap_or(Zxid::ZERO));
+                for zxid in early.map(|(zxid, _)| *zxid).collect::<Vec<_>>() {
+                    self.on_ack(state, conn, zxid, cx);
+                }
             }
-            _ => return Err(unexpected("ACK with another zxid than NEWLEADER", learner.step)),
+            _ if self.outstanding.contains_key(&zxid) => learner.early_ack = learner.early_ack.max(Some(zxid)),
+            _ => {}
         }
-        Ok(())
     }
 
     /// A quorum has the initial history on disk, so it is committed, and clients may connect.

@@ -24,6 +24,9 @@ pub(super) struct LearnerConn {
     pub(super) oldest_unacked: Option<(Zxid, Instant)>,
     /// It was sent history from the disk. It applies that after UPTODATE, and may be silent for long meanwhile.
     pub(super) is_applying_history: bool,
+    /// The last proposal that it has acknowledged before NEWLEADER.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
+    pub(super) early_ack: Option<Zxid>,
     /// When the disk began to send it history.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     transfer_began: Option<Instant>,
@@ -58,6 +61,7 @@ impl LearnerConn {
             heard,
             oldest_unacked: None,
             is_applying_history: false,
+            early_ack: None,
             transfer_began: None,
             has_much_data: false,
         }
@@ -359,7 +363,15 @@ impl LearnerStep {
         matches!(self, LearnerStep::Syncing | LearnerStep::NewLeaderAcked | LearnerStep::Serving)
     }
 
-    pub(super) fn expects(self) -> &'static str {
+    /// Like Apache's leader, this one insists on the order of packets only while a learner joins.
+    pub(super) fn on_stray_packet(self, got: &str) -> Result<(), DropReason> {
+        if self == LearnerStep::Serving {
+            return Ok(());
+        }
+        Err(DropReason::Violation(Violation::Unexpected { got: got.into(), expected: self.expects().into() }))
+    }
+
+    fn expects(self) -> &'static str {
         match self {
             LearnerStep::InfoReceived => "no packet before LEADERINFO",
             LearnerStep::EpochSent => "ACKEPOCH",
@@ -371,8 +383,4 @@ impl LearnerStep {
             LearnerStep::Serving => "ACK, PING, REQUEST or REVALIDATE",
         }
     }
-}
-
-pub(super) fn unexpected(got: &str, step: LearnerStep) -> DropReason {
-    DropReason::Violation(Violation::Unexpected { got: got.into(), expected: step.expects().into() })
 }

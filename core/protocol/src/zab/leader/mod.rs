@@ -33,7 +33,7 @@ use crate::wire::peer::PeerMsg;
 use crate::zab::state::{PeerEvent, PeerState, RoleOutcome, StepContext};
 use alloc::vec::Vec;
 pub(super) use learners::Presence;
-use learners::{LearnerConn, LearnerStep, unexpected};
+use learners::{LearnerConn, LearnerStep};
 use pings::Pings;
 use supporters::Supporters;
 
@@ -228,6 +228,7 @@ impl Leader {
         cx: &mut StepContext<'_>,
     ) -> RoleOutcome {
         let promised = match &msg {
+            _ if self.has(conn) => None,
             PeerMsg::FollowerInfo { accepted, info } if state.members.member(info.server).is_some() => Some(*accepted),
             PeerMsg::ObserverInfo { accepted, info } if state.members.member(info.server).is_some() => Some(*accepted),
             _ => None,
@@ -283,9 +284,13 @@ impl Leader {
             (LearnerStep::EpochSent, PeerMsg::AckEpoch { last, current }) => {
                 self.on_epoch_ack(state, conn, last, current, cx)
             }
-            (LearnerStep::Syncing, PeerMsg::Ack { zxid }) => self.on_new_leader_ack(conn, zxid, cx),
+            (LearnerStep::Syncing, PeerMsg::Ack { zxid }) => {
+                self.on_new_leader_ack(state, conn, zxid, cx);
+                Ok(())
+            }
             (LearnerStep::NewLeaderAcked | LearnerStep::Serving, PeerMsg::Ack { zxid }) => {
-                self.on_ack(state, conn, zxid, cx)
+                self.on_ack(state, conn, zxid, cx);
+                Ok(())
             }
             (
                 LearnerStep::Syncing | LearnerStep::NewLeaderAcked | LearnerStep::Serving,
@@ -306,7 +311,7 @@ impl Leader {
                 cx.events.push(PeerEvent::Revalidate { conn, session, timeout_ms });
                 Ok(())
             }
-            (step, msg) => Err(unexpected(msg.name(), step)),
+            (step, msg) => step.on_stray_packet(msg.name()),
         }
     }
 

@@ -191,14 +191,30 @@ fn notified(effects: &[Effect]) -> Vec<i64> {
 }
 
 #[test]
-fn acknowledgements_of_impossible_zxids_are_rejected() {
+fn acknowledgements_of_impossible_zxids_are_ignored() {
     let mut one = TestPeer::start(ME, Zxid::ZERO, &[]);
     one.lead();
     one.propose();
     let said = one.packet(1, PeerMsg::Ack { zxid: Zxid(i64::MAX) });
-    assert_eq!(dropped(&said), [1], "nobody has what was never proposed");
+    assert!(said.is_empty(), "{said:?}");
     assert_eq!(one.peer.phase(), PhaseName::Broadcast);
     assert_eq!(one.state_machine.0, [], "it acknowledges nothing");
+}
+
+#[test]
+fn acknowledgements_before_that_of_newleader_count_after_it() {
+    let mut one = TestPeer::start(ME, Zxid::ZERO, &[z(1, 1), z(1, 2)]);
+    let epoch = one.lead();
+    let open = [one.propose(), one.propose(), one.propose()];
+    one.join(3, 3, z(1, 1));
+
+    for zxid in [z(1, 2), open[0], open[1], z(9, 1), z(9, 0)] {
+        assert!(one.packet(3, PeerMsg::Ack { zxid }).is_empty(), "{zxid}");
+    }
+
+    let said = one.packet(3, PeerMsg::Ack { zxid: epoch.start() });
+    assert_eq!(sent(&said).first(), Some(&PeerMsg::UpToDate));
+    assert_eq!(one.state_machine.0, [z(1, 1), z(1, 2), open[0], open[1]]);
 }
 
 #[test]
