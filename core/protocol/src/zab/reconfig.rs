@@ -183,11 +183,19 @@ impl PeerState {
         let stays =
             |(id, member): (ServerId, &Member)| committed.member(id).is_some_and(|m| m.address == member.address);
         let was_removed = || committed.member(from).is_some() && newer.member(from).is_none();
-        if version.epoch() < self.epoch_limit() && (newer.members().any(stays) || was_removed()) {
+        let is_successor = version.epoch() < self.epoch_limit() && (newer.members().any(stays) || was_removed());
+        if is_successor && !self.is_from_old_file(from, &newer) {
             return Some(newer);
         }
         fx.report(|| ProtocolEvent::ConfigRejected { from, version });
         None
+    }
+
+    /// Whether these are other members from the files of a server that lacks a part of this history. Such a list gets a
+    /// new version without a quorum of the present members.
+    fn is_from_old_file(&self, from: ServerId, list: &Ensemble) -> bool {
+        let lacks_history = self.peers.get(&from).is_some_and(|info| info.lineage.last < self.history.last());
+        is_first(list) && lacks_history && !list.voters().eq(self.members.committed.voters())
     }
 
     /// Takes over the newest configuration of the leader, from NEWLEADER. Returns its version if it is valid.

@@ -364,3 +364,15 @@ fn a_vote_that_others_do_not_share_goes_to_the_candidate_that_needs_it() {
     one.wait(Duration::from_millis(200));
     assert_eq!(one.peer.server_state(), ServerState::Leading);
 }
+
+#[test]
+fn an_operators_list_counts_only_from_a_server_that_has_the_history() {
+    for (theirs, voters) in [(z(1, 1), 3), (z(2, 1), 1)] {
+        let mut one = TestPeer::start(ME, Zxid::ZERO, &[z(1, 1), z(2, 1)]);
+        one.peer.state.config.reconfig = crate::config::Reconfig::Enabled { least: 1 };
+
+        let config = "server.1=s1:2888:3888:participant\nversion=300000000".into();
+        one.hear(1, Notification { config, ..note(ServerState::Leading, 1, (3, theirs), 1) });
+        assert_eq!(one.peer.members().voters().len(), voters, "{theirs}");
+    }
+}
