@@ -471,7 +471,8 @@ impl Peer {
         let Membership { committed, proposed: None } = &self.state.members else {
             return Err(ZkError::ReconfigInProgress);
         };
-        if *config != -1 && *config != committed.version() {
+        let would_be_void = leader.last_proposed().0 < committed.version();
+        if would_be_void || (*config != -1 && *config != committed.version()) {
             return Err(ZkError::BadVersion);
         }
         let next = match members {

@@ -160,6 +160,13 @@ impl PeerState {
         }
     }
 
+    /// The epoch in the version of the members. A change only takes effect with a later zxid, and the configuration files
+    /// may have outlived the data.
+    pub(super) fn epoch_of_members(&self) -> Epoch {
+        let epoch = Zxid(self.members.committed.version()).epoch();
+        if self.config.reconfig.is_enabled() && epoch < self.epoch_limit() { epoch } else { Epoch(0) }
+    }
+
     /// The first leader gives the initial configuration the start of its epoch as version.
     pub(super) fn propose_initial_config(&mut self, epoch: Epoch, cx: &mut StepContext<'_>) {
         let known = self.members.proposed.as_ref().is_some_and(|e| !is_first(e));

@@ -115,7 +115,7 @@ impl Leader {
     ) -> RoleOutcome {
         debug_assert!(state.members.has_quorum(&servers), "only a quorum knows all earlier epochs");
 
-        let highest = highest.max(state.promised_elsewhere);
+        let highest = highest.max(state.promised_elsewhere).max(state.epoch_of_members());
         let highest = if state.breaks(BrokenRule::IgnoreEpoch) { state.current } else { highest };
         if highest >= Epoch::LAST {
             return Err(StandDown::CounterUsedUp);

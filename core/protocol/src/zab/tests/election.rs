@@ -376,3 +376,11 @@ fn an_operators_list_counts_only_from_a_server_that_has_the_history() {
         assert_eq!(one.peer.members().voters().len(), voters, "{theirs}");
     }
 }
+
+#[test]
+fn after_a_reset_of_the_data_zxids_are_above_the_version_in_the_files() {
+    let mut one = TestPeer::start(ME, Zxid::ZERO, &[]);
+    one.peer.state.config.reconfig = crate::config::Reconfig::Enabled { least: 1 };
+    one.peer.state.members.committed = ensemble().with_version(z(7, 5).0);
+    assert_eq!(one.lead(), Epoch(8));
+}
