@@ -238,6 +238,11 @@ impl Lineage {
         self.last == Zxid::ZERO && self.current.is_none_or(|epoch| epoch == Epoch(0))
     }
 
+    /// The last epoch of a server that has always been alone, and has never had a transaction.
+    pub fn unused_until(&self) -> Option<Epoch> {
+        self.led_alone.filter(|_| self.last == Zxid::ZERO && !self.identity.was_replicated)
+    }
+
     /// Forgets the transactions after `last`.
     pub(crate) fn truncate(&mut self, last: Zxid) {
         self.epochs.retain(|epoch, _| epoch.start() < last);

@@ -254,7 +254,9 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), Serve
     if !cfg.storage.create_dirs {
         Dirs::require(&cfg.data_dir, &cfg.data_log_dir)?;
     }
-    let dirs = Dirs::open(&cfg.data_dir, &cfg.data_log_dir, cfg.id)?;
+    let joins_others = !cfg.standalone && cfg.ensemble.voters().any(|voter| voter != cfg.id);
+    let open = if joins_others { Dirs::open_for_member } else { Dirs::open };
+    let dirs = open(&cfg.data_dir, &cfg.data_log_dir, cfg.id)?;
     // The recovery writes too. Otherwise a server with a full disk would never get as far as its first purge.
     if cfg.storage.purge_interval.is_some()
         && let Err(error) = Autopurge::new(&dirs, &cfg.storage).make_room()

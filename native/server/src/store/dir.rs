@@ -1,6 +1,7 @@
 //! The data directories: created, locked against a second server, and marked with the id of the server that owns them.
 
 use super::dir_marker::{self, MarkerError, MismatchedDirs};
+use super::unused_dir;
 use crate::platform::dir_lock::DirLock;
 use crate::platform::file::create_dirs;
 use crate::support::files::{self, FileError};
@@ -55,6 +56,17 @@ impl Dirs {
     /// # Errors
     /// See [`DirError`].
     pub fn open(data_dir: &Path, data_log_dir: &Path, id: ServerId) -> Result<Dirs, DirError> {
+        Dirs::lock(data_dir, data_log_dir, id)?.check_markers()
+    }
+
+    /// The same for a server that joins others. A standalone server without clients may have used the folders before.
+    pub(crate) fn open_for_member(data_dir: &Path, data_log_dir: &Path, id: ServerId) -> Result<Dirs, DirError> {
+        let dirs = Dirs::lock(data_dir, data_log_dir, id)?;
+        unused_dir::reset(&dirs.snapshots, &dirs.logs)?;
+        dirs.check_markers()
+    }
+
+    fn lock(data_dir: &Path, data_log_dir: &Path, id: ServerId) -> Result<Dirs, DirError> {
         let snapshots = data_dir.join("version-2");
         let logs = data_log_dir.join("version-2");
         let mut locks = Vec::new();
@@ -76,9 +88,15 @@ impl Dirs {
                 return Err(DirError::Misplaced { found, what: "found a snapshot in the log directory" });
             }
         }
-        let mismatch =
-            if same { dir_marker::check_one(&snapshots, id)? } else { dir_marker::check_two(&snapshots, &logs, id)? };
-        Ok(Dirs { snapshots, logs, mismatch, id, locks })
+        Ok(Dirs { snapshots, logs, mismatch: None, id, locks })
+    }
+
+    fn check_markers(mut self) -> Result<Dirs, DirError> {
+        self.mismatch = match self.locks.len() {
+            1 => dir_marker::check_one(&self.snapshots, self.id)?,
+            _ => dir_marker::check_two(&self.snapshots, &self.logs, self.id)?,
+        };
+        Ok(self)
     }
 
     /// Checks that both folders exist.
@@ -156,6 +174,30 @@ mod tests {
         drop(Dirs::open(&data, &log, ServerId(1)).expect("free again"));
         fs::remove_file(data.join("version-2/zebu.server")).expect("removed");
         assert!(refusal(Dirs::open(&data, &log, ServerId(2))).contains("log/version-2/zebu.server"));
+    }
+
+    #[test]
+    fn another_member_takes_over_a_folder_only_if_it_was_never_used() {
+        const ALONE: &str = "log=0,0 current=1 alone=1";
+        for (lineage, accepted, file, is_unused) in [
+            (ALONE, "1", "snapshot.0", true),
+            (ALONE, "2", "snapshot.0", false),
+            (ALONE, "1", "log.100000001", false),
+            (ALONE, "1", "snapshot.100000001", false),
+            ("log=0,100000001 current=1 alone=1", "1", "snapshot.0", false),
+            ("log=0,0 current=1 alone=1 replicated=1", "1", "snapshot.0", false),
+        ] {
+            let dir = tempfile::tempdir().expect("a folder");
+            let folder = Dirs::open(dir.path(), dir.path(), ServerId(1)).expect("free").snapshots.clone();
+            for (name, text) in
+                [("zebu.lineage", &*files::with_checksum(lineage)), ("acceptedEpoch", accepted), (file, "")]
+            {
+                fs::write(folder.join(name), text).expect("written");
+            }
+
+            let opens = Dirs::open_for_member(dir.path(), dir.path(), ServerId(2)).is_ok();
+            assert_eq!((opens, folder.join("acceptedEpoch").exists()), (is_unused, !is_unused), "{lineage}, {file}");
+        }
     }
 
     #[test]

@@ -38,4 +38,5 @@ pub mod snapshots;
 #[cfg(test)]
 mod tests;
 pub(crate) mod thread;
+mod unused_dir;
 mod write_buffer;
