@@ -66,13 +66,10 @@ impl Zxid {
     }
 
     /// Whether `self` may directly follow `before` in a history: it has the next counter of the same epoch, or the
-    /// first counter of a later one.
+    /// first counter of a later one. Apache's standalone server also counts on from the end of an epoch into the next.
     pub const fn follows(self, before: Zxid) -> bool {
-        if self.epoch().0 == before.epoch().0 {
-            self.0 == before.0 + 1
-        } else {
-            self.epoch().0 > before.epoch().0 && self.counter() == 1
-        }
+        let is_next = self.0 > before.0 && self.0 - 1 == before.0;
+        is_next || (self.epoch().0 > before.epoch().0 && self.counter() == 1)
     }
 }
 

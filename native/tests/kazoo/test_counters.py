@@ -19,7 +19,27 @@ def snapshot(*znodes):
     return body + struct.pack(">q", zlib.adler32(body)) + string("/")
 
 
+def log(zxids):
+    """A session for each zxid, as Apache's server writes them."""
+    sessions = [struct.pack(">qiqqii", zxid, 0, zxid, 1000, -10, 30000) for zxid in zxids]
+    records = [struct.pack(">qi", zlib.adler32(session), len(session)) + session + b"B" for session in sessions]
+    return b"ZKLG" + struct.pack(">iq", 2, 0) + b"".join(records)
+
+
 class Counters(EnsembleTest):
+    def test_the_log_of_a_standalone_server_may_pass_32_bits(self):
+        for last in (2**32 - 1, 2**32, 2**32 + 2):
+            self.ensemble = Ensemble("zxids", size=1)
+            self.addCleanup(self.ensemble.close)
+            server = self.ensemble[1]
+            (server.folder / "version-2").mkdir()
+            (server.folder / "version-2/snapshot.fffffffc").write_bytes(snapshot())
+            (server.folder / "version-2/log.fffffffd").write_bytes(log(range(0xFFFFFFFD, last + 1)))
+            self.ensemble.start().client().create("/after")
+
+            server.kill()
+            self.assertGreater(self.ensemble.start().client().exists("/after").czxid, last)
+
     def test_a_server_warns_then_refuses_and_the_remedy_works(self):
         self.ensemble = Ensemble("counters", size=1)
         self.addCleanup(self.ensemble.close)
