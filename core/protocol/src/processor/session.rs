@@ -36,12 +36,14 @@ impl SessionIds {
 
     /// A new id.
     pub const fn make(&mut self) -> SessionId {
-        // This value marks the owner of containers.
-        if self.next == i64::MIN {
+        const SERVER_BYTE: i64 = -1 << 56;
+
+        // These values mark the owner of containers, and the lack of a session.
+        if self.next == i64::MIN || self.next == 0 {
             self.next += 1;
         }
         let id = SessionId(self.next);
-        self.next = self.next.wrapping_add(1);
+        self.next = (self.next & SERVER_BYTE) | (self.next.wrapping_add(1) & !SERVER_BYTE);
         id
     }
 }
@@ -322,6 +324,17 @@ mod tests {
 
     fn hex(bytes: &[u8]) -> alloc::string::String {
         bytes.iter().map(|byte| alloc::format!("{byte:02x}")).collect()
+    }
+
+    #[test]
+    fn ids_keep_their_server_when_the_clock_wraps() {
+        for server in [0, 1, 127, 128, 255].map(ServerId) {
+            let mut ids = SessionIds::new(server, (1 << 40) - 1);
+            for _ in 0..70_000 {
+                let id = ids.make();
+                assert!(ids.are_from_here(id) && ![0, i64::MIN].contains(&id.0), "{server}: {id:?}");
+            }
+        }
     }
 
     #[test]
