@@ -3,10 +3,12 @@
 use super::certificate::{Host, Role};
 use super::client_cfg::ClientTlsCfg;
 use super::codec::TlsCodec;
+use super::endpoint::{TlsStream, established};
 use super::error::TlsError;
 use super::explain::explain;
 use super::host_check::HostCheck;
 use super::identity::Identity;
+use super::key_limit::LimitedSocket;
 use super::provider::Builders;
 use super::status::Problem;
 use super::store;
@@ -16,7 +18,6 @@ use std::io;
 use std::sync::Arc;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
-use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::rustls::{ClientConfig, ClientConnection};
 
@@ -65,9 +66,10 @@ impl ClientTls {
     ///
     /// # Errors
     /// The server doesn't use TLS, or is not trusted ([`io::ErrorKind::InvalidData`]).
-    pub async fn connect(&self, host: &str, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
+    pub async fn connect(&self, host: &str, stream: TcpStream) -> io::Result<TlsStream> {
         let (config, name) = self.config(host)?;
-        TlsConnector::from(config).connect(name, stream).await.map_err(|error| match error.kind() {
+        let connected = TlsConnector::from(config).connect(name, LimitedSocket::new(stream)).await;
+        connected.map(|stream| established(stream.into())).map_err(|error| match error.kind() {
             kind @ io::ErrorKind::UnexpectedEof => {
                 io::Error::new(kind, "the server closed the connection during the TLS handshake; is this a TLS port?")
             }

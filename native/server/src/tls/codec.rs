@@ -1,18 +1,22 @@
 //! A client's end of a TLS connection, without I/O.
 
 use super::explain::explain;
+use super::key_limit::KeyLimit;
 use bytes::{BufMut as _, BytesMut};
 use std::io::{self, BufRead as _, ErrorKind, Write as _};
 use tokio_rustls::rustls::ClientConnection;
 
 /// Encrypts and decrypts the bytes of one connection. The handshake is a part of them.
 #[derive(Debug)]
-pub struct TlsCodec(Box<ClientConnection>);
+pub struct TlsCodec {
+    connection: Box<ClientConnection>,
+    limit: KeyLimit,
+}
 
 impl TlsCodec {
     pub(super) fn new(mut connection: ClientConnection) -> TlsCodec {
         connection.set_buffer_limit(None);
-        TlsCodec(Box::new(connection))
+        TlsCodec { connection: Box::new(connection), limit: KeyLimit::new() }
     }
 
     /// Appends to `records` all that can be sent now. During the handshake, `plain` is kept for a later call.
@@ -20,10 +24,11 @@ impl TlsCodec {
     /// # Errors
     /// The connection has failed.
     pub fn encrypt(&mut self, plain: &[u8], records: &mut BytesMut) -> io::Result<()> {
-        self.0.writer().write_all(plain)?;
+        self.limit.adapt_to(&self.connection);
+        self.connection.writer().write_all(plain)?;
         let mut records = records.writer();
-        while self.0.wants_write() {
-            self.0.write_tls(&mut records)?;
+        while self.connection.wants_write() {
+            self.limit.spend(self.connection.write_tls(&mut records)?)?;
         }
         Ok(())
     }
@@ -34,10 +39,13 @@ impl TlsCodec {
     /// The server doesn't use TLS, is not trusted, or refuses this client ([`ErrorKind::InvalidData`]).
     pub fn decrypt(&mut self, mut records: &[u8], plain: &mut BytesMut) -> io::Result<()> {
         // Nothing is taken after the server's notice that it closes.
-        while !records.is_empty() && self.0.read_tls(&mut records)? > 0 {
-            let state = self.0.process_new_packets().map_err(|e| explain(io::Error::new(ErrorKind::InvalidData, e)))?;
+        while !records.is_empty() && self.connection.read_tls(&mut records)? > 0 {
+            let state = self
+                .connection
+                .process_new_packets()
+                .map_err(|e| explain(io::Error::new(ErrorKind::InvalidData, e)))?;
 
-            let (mut left, mut reader) = (state.plaintext_bytes_to_read(), self.0.reader());
+            let (mut left, mut reader) = (state.plaintext_bytes_to_read(), self.connection.reader());
             while left > 0 {
                 let part = reader.fill_buf()?;
                 plain.extend_from_slice(part);

@@ -3,6 +3,7 @@
 use super::error::TlsError;
 use super::explain::explain;
 use super::host_check::HostCheck;
+use super::key_limit::LimitedSocket;
 use super::material::{Loader, Material};
 use super::provider::Builders;
 use super::status::{Expiry, Problem, Usage};
@@ -24,7 +25,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 const LINGER: Duration = Duration::from_millis(500);
 
 /// A connection after its handshake.
-pub type TlsStream = tokio_rustls::TlsStream<TcpStream>;
+pub type TlsStream = tokio_rustls::TlsStream<LimitedSocket>;
 
 /// Performs handshakes with the current certificates. Sessions are never resumed, since that would skip the checks of
 /// the peer's certificate.
@@ -79,14 +80,15 @@ impl Tls {
         let mut config = builder.with_cert_resolver(identity.key.clone());
         config.session_storage = Arc::new(NoServerSessionStorage {});
         config.send_tls13_tickets = 0;
-        let stream = match TlsAcceptor::from(Arc::new(config)).accept(stream).into_fallible().await {
+        let stream = match TlsAcceptor::from(Arc::new(config)).accept(LimitedSocket::new(stream)).into_fallible().await
+        {
             Ok(stream) => stream,
-            Err((error, stream)) => return Err(close_after(error, stream).await),
+            Err((error, stream)) => return Err(close_after(error, stream.socket).await),
         };
         let certificate = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
         let subject = certificate.map(|der| subject::of(der)).transpose();
         let subject = subject.map_err(|e| io::Error::other(format!("can't parse the client's certificate: {e}")))?;
-        Ok((stream.into(), subject))
+        Ok((established(stream.into()), subject))
     }
 
     /// Performs the handshake with the server `host`. With TLS 1.3, only the first read shows whether that server has
@@ -107,11 +109,18 @@ impl Tls {
         config.resumption = Resumption::disabled();
         // This name is only sent to the server. The verifier has its own.
         let name = ServerName::try_from(host.to_owned()).unwrap_or_else(|_| address.into());
-        match TlsConnector::from(Arc::new(config)).connect(name, stream).into_fallible().await {
-            Ok(stream) => Ok(stream.into()),
-            Err((error, stream)) => Err(close_after(error, stream).await),
+        match TlsConnector::from(Arc::new(config)).connect(name, LimitedSocket::new(stream)).into_fallible().await {
+            Ok(stream) => Ok(established(stream.into())),
+            Err((error, stream)) => Err(close_after(error, stream.socket).await),
         }
     }
+}
+
+/// Prepares a connection for use, after its handshake.
+pub(super) fn established(mut stream: TlsStream) -> TlsStream {
+    let (socket, connection) = stream.get_mut();
+    socket.limit.adapt_to(connection);
+    stream
 }
 
 fn no_trust_store() -> io::Error {

@@ -19,6 +19,8 @@ mod host_check;
 #[cfg(feature = "tls")]
 mod identity;
 #[cfg(feature = "tls")]
+mod key_limit;
+#[cfg(feature = "tls")]
 mod material;
 #[cfg(feature = "tls")]
 mod packets;

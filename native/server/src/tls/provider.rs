@@ -1,9 +1,10 @@
 //! The supported versions and cipher suites.
 
 use super::error::TlsError;
+use super::key_limit;
 use crate::config_file::TlsCfg;
 use std::sync::Arc;
-use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
+use tokio_rustls::rustls::crypto::CryptoProvider;
 use tokio_rustls::rustls::version::{TLS12, TLS13};
 use tokio_rustls::rustls::{ClientConfig, ConfigBuilder, Error, ServerConfig, SupportedCipherSuite, WantsVerifier};
 use tracing::warn;
@@ -21,7 +22,7 @@ impl Builders {
     /// # Errors
     /// No cipher suite is left.
     pub fn new(cfg: Option<&TlsCfg>) -> Result<Builders, TlsError> {
-        let provider = Arc::new(cfg.map(provider).transpose()?.unwrap_or_else(ring::default_provider));
+        let provider = Arc::new(cfg.map(provider).transpose()?.unwrap_or_else(key_limit::provider));
         let (v13, v12) = cfg.map_or((true, true), |cfg| (cfg.protocols.v13, cfg.protocols.v12));
         let versions: Vec<_> = v13.then_some(&TLS13).into_iter().chain(v12.then_some(&TLS12)).collect();
 
@@ -44,7 +45,7 @@ impl Builders {
 /// # Errors
 /// None of the configured suites is supported.
 fn provider(cfg: &TlsCfg) -> Result<CryptoProvider, TlsError> {
-    let mut provider = ring::default_provider();
+    let mut provider = key_limit::provider();
     if cfg.cipher_suites.is_empty() {
         return Ok(provider);
     }
