@@ -32,7 +32,8 @@ fn check_graphs(situations: &[(String, World)], graphs: &[Vec<Cut>]) -> usize {
     let (mut failures, mut leaderless) = (Vec::new(), 0);
     for (name, world) in situations {
         for (number, cuts) in (0..).zip(graphs) {
-            match check_leader(&mut with_cuts(world, cuts, number * 37 % 1000)) {
+            let mut world = with_cuts(world, cuts, number * 37 % 1000);
+            match check_leader(&mut world).and_then(|has_leader| check_reasons(&world, cuts).map(|()| has_leader)) {
                 Ok(has_leader) => leaderless += usize::from(!has_leader),
                 Err(why) => failures.push(format!("{name}, cuts {cuts:?}: {why}")),
             }
@@ -45,6 +46,31 @@ fn check_graphs(situations: &[(String, World)], graphs: &[Vec<Cut>]) -> usize {
         failures[..failures.len().min(5)].join("\n")
     );
     leaderless
+}
+
+/// Each server without a leader must know why, and be right. No disk is lost here, so nothing may lead to a restore.
+fn check_reasons(world: &World, cuts: &[Cut]) -> Result<(), String> {
+    let is_cut = |a: ServerId, b: ServerId| cuts.contains(&(a.0, b.0)) || cuts.contains(&(b.0, a.0));
+    let out_of_reach = |from| ids(world).into_iter().filter(|to| is_cut(from, *to)).collect::<Vec<_>>();
+    let lacks_quorum = |server| 2 * out_of_reach(server).len() >= ids(world).len();
+
+    for server in world.view().servers.iter().filter(|server| !server.serving).map(|server| server.id) {
+        let why = world.why_leaderless(server);
+        let is_true = match &why {
+            Some(NoLeader::TooFewVoters { silent, without_data, .. }) => {
+                *silent == out_of_reach(server) && lacks_quorum(server) && without_data.is_empty()
+            }
+            Some(NoLeader::LeaderOutOfReach { leader, .. }) => {
+                world.leader() == Some(*leader) && is_cut(server, *leader)
+            }
+            Some(NoLeader::LongerLog(other)) => world.leader().is_none() && lacks_quorum(*other),
+            Some(_) | None => false,
+        };
+        if !is_true {
+            return Err(format!("server {server} says {why:?}: {}", world.summary()));
+        }
+    }
+    Ok(())
 }
 
 fn pairs(servers: i64) -> Vec<Cut> {

@@ -4,7 +4,9 @@ use crate::collections::BTreeSet;
 use crate::id::ServerId;
 use crate::lineage::{Conflict, Relation};
 use crate::time::Instant;
-use crate::zab::Peer;
+use crate::wire::notification::ServerState;
+use crate::zab::peer_info::PeerInfo;
+use crate::zab::{Peer, Role};
 use alloc::vec::Vec;
 
 /// What keeps a server from electing a leader.
@@ -25,6 +27,18 @@ pub enum NoLeader {
     LongerLog(ServerId),
     /// It hears this candidate, but can't connect to its quorum port.
     QuorumPort(ServerId),
+    /// Another server follows a leader that this one doesn't reach.
+    #[non_exhaustive]
+    LeaderOutOfReach {
+        /// That leader.
+        leader: ServerId,
+        /// The server that follows it.
+        follower: ServerId,
+    },
+    /// It reaches a quorum, but all of them lack a transaction that this silent server has committed.
+    LaterCommits(ServerId),
+    /// It waits for its own disk.
+    OwnDisk,
     /// The voters have different histories, and none of them has a quorum among those that it hears.
     #[non_exhaustive]
     Histories {
@@ -42,7 +56,38 @@ pub enum NoLeader {
 impl Peer {
     /// Why this server has found no leader. `None` if nothing that it has heard explains that.
     pub fn why_no_leader(&self, now: Instant) -> Option<NoLeader> {
-        self.different_histories(now).or_else(|| self.missing_voters(now))
+        if !self.state.is_all_synced() {
+            return Some(NoLeader::OwnDisk);
+        }
+
+        // After an election, servers stop sending votes. Their silence then means nothing.
+        match &self.role {
+            Role::Looking(_) => self
+                .different_histories(now)
+                .or_else(|| self.leader_out_of_reach(now))
+                .or_else(|| self.missing_voters(now)),
+            Role::Learning(learner) if learner.connection().is_none() => self.closed_quorum_port(learner.leader(), now),
+            Role::Learning(_) | Role::Leading(_) => None,
+        }
+    }
+
+    /// What a server has said, if it and this one hear each other.
+    fn reached(&self, server: ServerId, now: Instant) -> Option<&PeerInfo> {
+        self.state.heard(server, now).filter(|info| info.hears_me())
+    }
+
+    fn closed_quorum_port(&self, server: ServerId, now: Instant) -> Option<NoLeader> {
+        let is_closed = self.reached(server, now).is_some() && self.unreachable.contains(server, now);
+        is_closed.then_some(NoLeader::QuorumPort(server))
+    }
+
+    fn leader_out_of_reach(&self, now: Instant) -> Option<NoLeader> {
+        let mut followers = self.state.all_heard(now).filter(|(_, info)| info.state == ServerState::Following);
+        followers.find_map(|(follower, info)| {
+            let leader = info.vote?.leader;
+            let is_out_of_reach = leader != self.state.config.id && self.reached(leader, now).is_none();
+            is_out_of_reach.then_some(NoLeader::LeaderOutOfReach { leader, follower })
+        })
     }
 
     fn different_histories(&self, now: Instant) -> Option<NoLeader> {
@@ -73,7 +118,7 @@ impl Peer {
 
     fn missing_voters(&self, now: Instant) -> Option<NoLeader> {
         let (state, me) = (&self.state, self.state.config.id);
-        let info = |voter: &ServerId| state.heard(*voter, now).filter(|info| info.hears_me());
+        let info = |voter: &ServerId| self.reached(*voter, now);
         let (reached, silent): (Vec<_>, Vec<_>) =
             state.members.voters().into_iter().partition(|voter| *voter == me || info(voter).is_some());
 
@@ -84,7 +129,7 @@ impl Peer {
         };
         let log = |voter: &ServerId| info(voter).map_or(state.history.last(), |info| info.lineage.last);
         let (usable, without_data): (BTreeSet<_>, BTreeSet<_>) = reached.iter().partition(|voter| has_data(voter));
-        let longest_log = reached.iter().copied().max_by_key(log)?;
+        let longest_log = reached.iter().copied().max_by_key(log).unwrap_or(me);
         if !state.members.has_quorum(&usable) {
             return Some(NoLeader::TooFewVoters {
                 silent,
@@ -93,8 +138,11 @@ impl Peer {
             });
         }
 
-        if let Some(server) = usable.iter().find(|voter| self.unreachable.contains(**voter, now)) {
-            return Some(NoLeader::QuorumPort(*server));
+        if let Some(closed) = usable.iter().find_map(|voter| self.closed_quorum_port(*voter, now)) {
+            return Some(closed);
+        }
+        if let Some(server) = state.voter_with_commits_after(log(&longest_log)).filter(|id| silent.contains(id)) {
+            return Some(NoLeader::LaterCommits(server));
         }
 
         let followers = usable.into_iter().filter(|voter| log(voter) <= log(&me)).collect();

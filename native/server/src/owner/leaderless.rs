@@ -48,8 +48,9 @@ impl Leaderless {
 
 fn cause(peer: &Peer, now: Instant) -> String {
     let why = peer.why_no_leader(now);
-    let difference = difference(peer).filter(|_| !matches!(why, Some(NoLeader::Histories { .. })));
-    difference.or_else(|| explain(&why?, peer)).unwrap_or_else(|| progress(peer))
+    let is_certain = matches!(why, Some(NoLeader::Histories { .. } | NoLeader::OwnDisk));
+    let other_list = if is_certain { None } else { other_list(peer) };
+    other_list.or_else(|| explain(&why?, peer)).unwrap_or_else(|| progress(peer))
 }
 
 /// How far the election has come, if nothing is known to be wrong.
@@ -75,8 +76,20 @@ fn explain(why: &NoLeader, peer: &Peer) -> Option<String> {
         )),
         NoLeader::QuorumPort(server) => Some(format!(
             "server {server} was elected, but this server can't connect to its quorum port, the first port in \
-             server.{server}. Open that port"
+             server.{server}. Check that the host in that line resolves, and open that port"
         )),
+        NoLeader::LeaderOutOfReach { leader, follower, .. } => Some(format!(
+            "server {follower} follows server {leader}, which this server can't reach. Repair the connection to both \
+             ports in server.{leader}"
+        )),
+        NoLeader::LaterCommits(server) => Some(format!(
+            "server {server} can't be reached, and has committed transactions that the servers in this election lack. \
+             Start server {server}, or repair the connection to it. Only if its data is gone for good, restart the \
+             running servers to continue without these transactions"
+        )),
+        NoLeader::OwnDisk => {
+            Some("this server waits for its disk. Check why writes to dataDir and dataLogDir are slow".into())
+        }
         NoLeader::Histories { servers: (one, other), conflict, silent, without_data, .. } => {
             let mut facts =
                 format!("the data of server {one} belongs to another ensemble than that of server {other}: {conflict}");
@@ -95,23 +108,15 @@ fn explain(why: &NoLeader, peer: &Peer) -> Option<String> {
     }
 }
 
-/// What another server has that keeps this one from electing a leader.
-fn difference(peer: &Peer) -> Option<String> {
-    if let Some((server, list)) = peer.servers_with_other_lists().next() {
-        let voters: Vec<_> = list.voters().map(|voter| voter.to_string()).collect();
-        return Some(format!(
-            "server {server} was last seen with other voters than this server ({}). Start all members with the same \
-             server.N lines, and stop removed servers. If server {server} is gone for good, restart this server",
-            voters.join(", ")
-        ));
-    }
-
-    peer.awaited_voter().map(|server| {
-        format!(
-            "server {server} has committed transactions that the servers in this election lack. Start server {server}. \
-             If it is gone for good, restart the running servers to continue without these transactions"
-        )
-    })
+/// Another member list can be the reason why a server seems silent, or why a quorum is not enough.
+fn other_list(peer: &Peer) -> Option<String> {
+    let (server, list) = peer.servers_with_other_lists().next()?;
+    let voters: Vec<_> = list.voters().map(|voter| voter.to_string()).collect();
+    Some(format!(
+        "server {server} was last seen with other voters than this server ({}). Start all members with the same \
+         server.N lines, and stop removed servers. If server {server} is gone for good, restart this server",
+        voters.join(", ")
+    ))
 }
 
 fn too_few(silent: &[ServerId], without_data: &[ServerId], longest_log: ServerId, ensemble: &Ensemble) -> String {
