@@ -3,6 +3,8 @@
 //! A saved run names each action by the number of its event. Any change of the protocol or of the simulated network
 //! would move those numbers. So a run keeps the edition in which it was made. Every switch that exists only for that
 //! reason is a method here. A real server and every new run have [`Edition::CURRENT`].
+//!
+//! There will be no further edition. Runs of the current one have anchors, which find each action again if a rule changes.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,11 +16,11 @@ pub enum Edition {
     First,
     /// Votes are always relayed, and only some simulations have lineages and real connections.
     Second,
-    /// Servers tell each other whom they hear, and every simulation has a real server's rules.
+    /// It was in no release, and runs as [`Edition::Fifth`].
     Third,
-    /// The rules that [`crate::zab::election`] describes.
+    /// It was in no release, and runs as [`Edition::Fifth`].
     Fourth,
-    /// Each client of a deployment has its own share of the load, and its own order of servers.
+    /// The rules that [`crate::zab::election`] describes. Every simulation has a real server's options and connections.
     #[default]
     Fifth,
 }
@@ -34,7 +36,7 @@ impl Edition {
 
     /// The earlier editions for which a scenario that names none may have been written, newest first.
     pub fn candidates_for_unnamed() -> impl Iterator<Item = Edition> {
-        [Edition::Fourth, Edition::Third, Edition::Second].into_iter()
+        [Edition::Second].into_iter()
     }
 
     /// Its number in links and files.
@@ -60,21 +62,6 @@ impl Edition {
         self >= Edition::Third
     }
 
-    /// Whether a stalled election goes only by servers that hear this one. Before, it was enough to hear them.
-    pub(crate) fn needs_two_way_contact(self) -> bool {
-        self >= Edition::Fourth
-    }
-
-    /// Whether a voter tells an observer each vote only once. Before, they could answer each other until there was a leader.
-    pub(crate) fn answers_observers_once(self) -> bool {
-        self >= Edition::Fourth
-    }
-
-    /// Whether a server says that it has lost data. Before, its member list limited who may lead.
-    pub(crate) fn tells_data_loss(self) -> bool {
-        self >= Edition::Fourth
-    }
-
     /// Whether disks and restores have identities, and configuration files count against the history.
     pub fn records_identity(self) -> bool {
         self >= Edition::Third
@@ -87,7 +74,7 @@ impl Edition {
 
     /// Whether a client of a deployment keeps its load. Before, any connected client took it over.
     pub fn pins_load(self) -> bool {
-        self >= Edition::Fifth
+        self >= Edition::Third
     }
 
     /// Whether every simulation has TCP's timing and a real server's election connections. Before, only deployments

@@ -4,7 +4,6 @@
 
 use super::{Election, ReceivedNotification};
 use crate::id::ServerId;
-use crate::time::Instant;
 use crate::wire::notification::{Notification, ServerState};
 use crate::zab::{Peer, Role, StepContext};
 use core::ops::ControlFlow::{self, Break, Continue};
@@ -19,7 +18,7 @@ impl Peer {
         self.adopt_newer_config(received, cx)?;
 
         self.mark_reachable(from, notification.state);
-        self.require_voter(from, notification.round, cx)?;
+        self.require_voter(from, cx)?;
 
         if notification.state == ServerState::Looking {
             self.forget_former_leader_of(from);
@@ -84,12 +83,12 @@ impl Peer {
     }
 
     /// Only voters count for a quorum. Other servers get an answer, so that they can find the leader.
-    fn require_voter(&mut self, from: ServerId, round: i64, cx: &mut StepContext<'_>) -> ControlFlow<()> {
+    fn require_voter(&mut self, from: ServerId, cx: &mut StepContext<'_>) -> ControlFlow<()> {
         if self.state.members.is_voter(from) {
             return Continue(());
         }
 
-        if self.needs_answer(from, round, cx.now.mono) {
+        if self.needs_answer(from) {
             self.answer_as_voter(from, cx);
         }
         Break(())
@@ -97,13 +96,8 @@ impl Peer {
 
     /// A server that is no voter gets each announcement once. It may reply to every answer: because it has a leader, or
     /// because the answer has changed its vote. Two servers would then never stop.
-    fn needs_answer(&mut self, from: ServerId, round: i64, now: Instant) -> bool {
-        if self.state.edition.answers_observers_once() {
-            return self.role.voting().is_some_and(|voting| voting.answered.insert(from));
-        }
-
-        let contact = self.state.heard(from, now).and_then(|info| info.contact);
-        round <= self.round || !contact.is_some_and(|contact| contact.hears)
+    fn needs_answer(&mut self, from: ServerId) -> bool {
+        !self.state.edition.has_contacts() || self.role.voting().is_some_and(|voting| voting.answered.insert(from))
     }
 
     /// The sender is looking now, so it no longer proves that its former leader has a quorum.

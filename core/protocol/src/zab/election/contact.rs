@@ -84,7 +84,7 @@ impl PeerState {
     /// A connection that works one way passes a few notifications and then stalls. The last of them would count until
     /// the silence is noticed.
     pub(super) fn all_in_contact(&self, now: Instant) -> impl Iterator<Item = (ServerId, &PeerInfo)> {
-        self.all_heard(now).filter(|(_, info)| info.hears_me() || !self.edition.needs_two_way_contact())
+        self.all_heard(now).filter(|(_, info)| info.hears_me())
     }
 
     /// When the next server stops counting as heard.
@@ -133,7 +133,7 @@ impl Peer {
             }
             Role::Leading(leader) => (false, Some(true), leader.keeps_waiting(server)),
         };
-        let is_lost = self.state.integrity.is_lost() && self.state.edition.tells_data_loss();
+        let is_lost = self.state.integrity.is_lost();
         Contact { hears: self.state.heard(server, now).is_some(), backs, has_quorum, is_busy, is_lost }
     }
 
