@@ -395,7 +395,7 @@ impl Peer {
     }
 
     fn on_tick(&mut self, cx: &mut StepContext<'_>) {
-        self.ask_supporters(cx);
+        self.ask_supporters_as_earlier(cx);
         self.check_patience(cx);
         let outcome = match &mut self.role {
             Role::Leading(l) => l.on_tick(&mut self.state, cx),

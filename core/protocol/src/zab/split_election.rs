@@ -19,14 +19,6 @@ impl Peer {
         }
     }
 
-    /// While this server is elected and has no quorum yet: asks the voters that have not connected what they do.
-    pub(super) fn ask_supporters(&mut self, cx: &mut StepContext<'_>) {
-        let Role::Leading(leader) = &mut self.role else { return };
-        for voter in leader.voters_to_ask(&self.state, cx.now.mono) {
-            self.request_notification(voter, cx);
-        }
-    }
-
     /// Gives up the current role if a notification shows that the other servers have chosen another leader. Returns
     /// whether that is so.
     pub(super) fn leave_split_election(&mut self, received: &ReceivedNotification, cx: &mut StepContext<'_>) -> bool {
@@ -39,7 +31,7 @@ impl Peer {
             self.patience.is_some() && notification.state == ServerState::Looking && notification.round > self.round;
         let learner = match &mut self.role {
             Role::Leading(leader) => {
-                let outcome = leader.on_notification(&self.state, *from, notification);
+                let outcome = leader.check_voter_as_earlier(&self.state, *from, notification);
                 let outcome = outcome.and_then(|()| self.check_voters(cx.now.mono));
                 let leaves = outcome.is_err();
                 self.apply_outcome(outcome, cx);

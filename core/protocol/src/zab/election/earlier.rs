@@ -13,15 +13,30 @@ use core::time::Duration;
 const MAX_FAILED_ELECTIONS: u32 = 3;
 
 impl Peer {
-    /// Changes the vote before it is repeated, if that may end a stall. Returns whether it has changed.
-    pub(super) fn reconsider_vote(&mut self, cx: &mut StepContext<'_>) -> bool {
-        self.stop_avoiding_needed_leader(cx) || self.leave_hopeless_candidate(cx)
+    /// Changes the vote before it is repeated, if that may end a stall.
+    pub(super) fn repeat_vote_as_earlier(&mut self, cx: &mut StepContext<'_>) {
+        let has_changed = self.stop_avoiding_needed_leader(cx) || self.leave_hopeless_candidate(cx);
+        self.repeat_vote_within(self.state.earlier_resend_limit(), cx);
+        if has_changed {
+            self.count_votes(cx);
+        }
     }
 
-    /// A quorum follows a leader whose own notification is missing. Asks it again soon.
-    pub(super) fn ask_missing_leader(&mut self, cx: &StepContext<'_>) {
+    /// Also joins a leader whose quorum this server completes. If only the leader's own notification is missing, asks
+    /// again soon.
+    pub(super) fn join_as_earlier(&mut self, ballot: Ballot, cx: &mut StepContext<'_>) {
+        let is_reachable = !self.unreachable.contains(ballot.vote.leader, cx.now.mono);
+        let enough = |state: &PeerState, supporters: &BTreeSet<ServerId>| {
+            (is_reachable && state.completes_quorum(&ballot.vote, supporters))
+                || state.may_join(ballot.vote.leader, supporters)
+        };
+        if let Some(supporters) = self.followers_to_join(&ballot, &enough) {
+            self.join(ballot, supporters, cx);
+            return;
+        }
+
         let Some(voting) = self.role.voting() else { return };
-        if self.state.config.skip_finalize_wait {
+        if self.state.config.skip_finalize_wait && enough(&self.state, &Voting::supporters(&voting.ballots, &ballot)) {
             voting.resend_interval = self.state.config.min_notification;
             voting.resend_at = voting.resend_at.min(cx.now.mono + voting.resend_interval);
         }
@@ -128,19 +143,18 @@ impl Voting {
 
 impl PeerState {
     /// A server that had lost data, or had other data or members, asked every tick.
-    pub(super) fn earlier_resend_limit(&self) -> Duration {
+    fn earlier_resend_limit(&self) -> Duration {
         let differs = self.peers.values().any(|info| info.list.is_some() || info.conflict().is_some());
         if differs || self.integrity.is_lost() { self.config.tick } else { Duration::MAX }
     }
 
     /// Whether this server could have elected a leader together with `supporters`. That leader may be waiting for a
     /// voter that was restarted after its vote.
-    pub(super) fn completes_quorum(&self, vote: &Vote, supporters: &BTreeSet<ServerId>) -> bool {
+    fn completes_quorum(&self, vote: &Vote, supporters: &BTreeSet<ServerId>) -> bool {
         let own = self.own_vote();
         let may_vote = self.has_vote() && self.integrity != DiskIntegrity::Empty && vote.leader != self.config.id;
         let with_me = supporters.iter().copied().chain([self.config.id]).collect();
-        !self.edition.has_contacts()
-            && self.knows_peers()
+        self.knows_peers()
             && may_vote
             && (vote.epoch, vote.zxid) >= (own.epoch, own.zxid)
             && self.elects(vote, &with_me)

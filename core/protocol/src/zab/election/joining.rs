@@ -1,11 +1,11 @@
 //! Rule 7: how a server joins a leader that the others already have.
 
-use super::{Ballot, Voting};
+use super::{Ballot, Election, Voting};
 use crate::collections::{BTreeMap, BTreeSet};
 use crate::id::ServerId;
 use crate::protocol_event::ProtocolEvent;
-use crate::wire::notification::{ServerState, Vote};
-use crate::zab::{Peer, PeerState, StepContext};
+use crate::wire::notification::ServerState;
+use crate::zab::{Peer, PeerState, Role, StepContext};
 
 impl Peer {
     /// Handles the vote of a server that already has a leader. Joins that leader if a quorum names it and it says
@@ -21,30 +21,37 @@ impl Peer {
             "the sender has no leader"
         );
         let Some(voting) = self.role.voting() else { return };
-        let (me, leader) = (self.state.config.id, ballot.vote.leader);
-
-        let same_round = ballot.round == self.round;
-        if same_round {
+        if ballot.round == self.round {
             voting.ballots.insert(from, ballot);
         }
         voting.established_votes.insert(from, ballot);
 
-        // The quorum either comes from this round, or consists of servers that have all finished their elections.
-        let is_reachable = !self.unreachable.contains(leader, cx.now.mono);
-        let enough = |supporters: &BTreeSet<ServerId>| self.state.may_join(&ballot.vote, supporters, is_reachable);
-        let quorum_in = |ballots| {
-            let supporters = Voting::supporters(ballots, &ballot);
-            (enough(&supporters) && is_leader_confirmed(ballots, leader, me, same_round)).then_some(supporters)
-        };
-        let in_this_round = if same_round { quorum_in(&voting.ballots) } else { None };
-        let joined = in_this_round.or_else(|| quorum_in(&voting.established_votes));
-
-        let lacks_leader = enough(&Voting::supporters(&voting.ballots, &ballot));
-        match joined {
-            Some(supporters) => drop(self.join(ballot, supporters, cx)),
-            None if lacks_leader && !self.state.edition.has_contacts() => self.ask_missing_leader(cx),
-            None => {}
+        if !self.state.edition.has_contacts() {
+            return self.join_as_earlier(ballot, cx);
         }
+        if let Some(supporters) = self.followers_to_join(&ballot, &|state, all| state.may_join(ballot.vote.leader, all))
+        {
+            self.join(ballot, supporters, cx);
+        }
+    }
+
+    /// The servers that agree with `ballot`, if they are `enough` and their leader confirms it. They either come from this
+    /// round, or have all finished their elections.
+    pub(super) fn followers_to_join(
+        &self,
+        ballot: &Ballot,
+        enough: &dyn Fn(&PeerState, &BTreeSet<ServerId>) -> bool,
+    ) -> Option<BTreeSet<ServerId>> {
+        let Role::Looking(Election::Voting(voting)) = &self.role else { return None };
+        let same_round = ballot.round == self.round;
+        let quorum_in = |ballots| {
+            let supporters = Voting::supporters(ballots, ballot);
+            let is_confirmed = is_leader_confirmed(ballots, ballot.vote.leader, self.state.config.id, same_round);
+            (is_confirmed && enough(&self.state, &supporters)).then_some(supporters)
+        };
+
+        let in_this_round = if same_round { quorum_in(&voting.ballots) } else { None };
+        in_this_round.or_else(|| quorum_in(&voting.established_votes))
     }
 
     /// Ends the election with the leader that `supporters` have. Returns false if it has to be asked again first.
@@ -63,17 +70,13 @@ impl Peer {
 }
 
 impl PeerState {
-    /// Whether `supporters` are enough to join the leader of `vote`.
-    fn may_join(&self, vote: &Vote, supporters: &BTreeSet<ServerId>, is_reachable: bool) -> bool {
+    /// Whether `supporters` are a quorum for this leader by themselves.
+    pub(super) fn may_join(&self, leader: ServerId, supporters: &BTreeSet<ServerId>) -> bool {
         // `zab/data_loss.rs` explains why the leader itself has to confirm this epoch.
-        if self.integrity.is_lost() && !supporters.contains(&vote.leader) {
+        if self.integrity.is_lost() && !supporters.contains(&leader) {
             return false;
         }
-        (is_reachable && self.completes_quorum(vote, supporters)) || self.shows_leader(vote.leader, supporters)
-    }
 
-    /// Whether `supporters` are a quorum for this leader by themselves.
-    fn shows_leader(&self, leader: ServerId, supporters: &BTreeSet<ServerId>) -> bool {
         let with_me = supporters.iter().copied().chain([self.config.id]).collect();
         let is_quorum = self.members.committed.has_quorum(supporters) && self.covers_shorter_lists(&with_me);
         is_quorum || self.is_quorum_of_leader(leader, supporters)

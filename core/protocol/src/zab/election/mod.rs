@@ -39,7 +39,7 @@
 //! | 22 | Count the quorums of shorter member lists too. | Each list could have its own leader. | `../member_lists.rs` |
 //! | 23 | As a future member with the longest log, show the open change to servers that lack it. | They could not vote for you, and you not for them. | `future_member.rs` |
 //!
-//! `earlier.rs` has the rules that only old links and recordings use.
+//! The files named `earlier.rs` have the rules that only old links and recordings use.
 //!
 //! # Why this is safe
 //!

@@ -17,10 +17,10 @@
 //! packets, without waiting for a quorum.
 
 mod broadcast;
+mod earlier;
 mod establish;
 mod learners;
 mod pings;
-mod supporters;
 
 use crate::collections::{BTreeMap, BTreeSet, order};
 use crate::config::BrokenRule;
@@ -32,10 +32,10 @@ use crate::time::Instant;
 use crate::wire::peer::PeerMsg;
 use crate::zab::state::{PeerEvent, PeerState, RoleOutcome, StepContext};
 use alloc::vec::Vec;
+use earlier::Supporters;
 pub(super) use learners::Presence;
 use learners::{LearnerConn, LearnerStep};
 use pings::Pings;
-use supporters::Supporters;
 
 /// The role of a leader.
 #[derive(Clone, Debug)]

@@ -10,6 +10,7 @@
 
 mod broadcast;
 mod discovery;
+mod earlier;
 mod synchronization;
 
 use crate::config::MemberKind;

@@ -3,7 +3,7 @@
 //! The leader sends DIFF, TRUNC or SNAP, then the missing transactions, then NEWLEADER, and finally UPTODATE.
 
 use super::broadcast::append;
-use super::{Learner, LearnerPhase, Refusal, check_epoch};
+use super::{Learner, LearnerPhase, Refusal, check_epoch, earlier};
 use crate::config::MemberKind;
 use crate::effect::{DropReason, Record};
 use crate::error::Violation;
@@ -197,14 +197,14 @@ impl Learner {
         state.contained_in = Some(zxid).filter(|zxid| state.is_only_behind(self.leader, *zxid));
         state.history.reset(zxid);
         state.record_snapshot(self.leader);
-        // The configuration files come first. After a crash, they would otherwise look like an operator's.
-        if state.edition.records_identity() {
-            state.on_history_changed(cx);
-            state.store(Record::Install { zxid, body }, cx.fx);
-        } else {
-            state.store(Record::Install { zxid, body }, cx.fx);
-            state.on_history_changed(cx);
+        if !state.edition.records_identity() {
+            earlier::install(state, Record::Install { zxid, body }, cx);
+            return Ok(());
         }
+
+        // The configuration files come first. After a crash, they would otherwise look like an operator's.
+        state.on_history_changed(cx);
+        state.store(Record::Install { zxid, body }, cx.fx);
         Ok(())
     }
 

@@ -7,7 +7,8 @@ use crate::id::ServerId;
 use crate::protocol_event::StandDown;
 use crate::time::Instant;
 use crate::wire::notification::{Notification, ServerState};
-use crate::zab::state::{PeerState, RoleOutcome};
+use crate::zab::state::{PeerState, RoleOutcome, StepContext};
+use crate::zab::{Peer, Role};
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -64,7 +65,7 @@ impl Supporters {
 
 impl Leader {
     /// The voters to ask now whether they still want to follow this leader: those that have not connected in time.
-    pub(in crate::zab) fn voters_to_ask(&mut self, state: &PeerState, now: Instant) -> Vec<ServerId> {
+    fn voters_to_ask(&mut self, state: &PeerState, now: Instant) -> Vec<ServerId> {
         let (Stage::Discovery { heard }, Some(supporters)) = (&self.stage, &mut self.supporters) else {
             return Vec::new();
         };
@@ -75,7 +76,7 @@ impl Leader {
     }
 
     /// A voter tells what it does now. Stands down if too few voters can still follow this leader.
-    pub(in crate::zab) fn on_notification(
+    pub(in crate::zab) fn check_voter_as_earlier(
         &mut self,
         state: &PeerState,
         from: ServerId,
@@ -83,5 +84,15 @@ impl Leader {
     ) -> RoleOutcome {
         let (Stage::Discovery { .. }, Some(supporters)) = (&self.stage, &mut self.supporters) else { return Ok(()) };
         if supporters.on_notification(state, from, notification) { Ok(()) } else { Err(StandDown::OtherLeader) }
+    }
+}
+
+impl Peer {
+    /// While this server is elected and has no quorum yet: asks the voters that have not connected what they do.
+    pub(in crate::zab) fn ask_supporters_as_earlier(&mut self, cx: &mut StepContext<'_>) {
+        let Role::Leading(leader) = &mut self.role else { return };
+        for voter in leader.voters_to_ask(&self.state, cx.now.mono) {
+            self.request_notification(voter, cx);
+        }
     }
 }
