@@ -25,6 +25,10 @@ fn hold_to(kind: &str, to: u8) -> Value {
     json!({ "trouble": { "next-message": { "which": { "kind": kind, "to": to }, "act": "hold" } } })
 }
 
+fn wipe(server: u8) -> Value {
+    json!({ "damage": { "server": server, "what": "everything" } })
+}
+
 fn release(which: Value) -> Value {
     json!({ "trouble": { "message": { "which": which, "act": "release" } } })
 }
@@ -82,11 +86,7 @@ fn a_member_that_was_down_learns_the_configuration_from_removed_servers() {
 fn a_write_stays_if_a_disk_is_wiped_while_its_acknowledgement_is_in_flight() {
     let mut script = Script::running(json!({}), THREE);
     connect(script.stop(&[2]), 3).press(json!({ "delay": { "from": 1, "to": 3, "ms": 500 } }));
-    script
-        .press(ask("create /x"))
-        .run(100)
-        .stop(&[1])
-        .press(json!({ "damage": { "server": 1, "what": "everything" } }));
+    script.press(ask("create /x")).run(100).stop(&[1]).press(wipe(1));
     script.until(json!({ "answered": { "client": "A" } })).press(json!("heal-all")).run(3000);
     script.start(&[1, 2]).write(THREE).until(json!({ "exists": { "at": "up", "path": "/x" } })).play();
 }
@@ -371,5 +371,34 @@ fn servers_that_all_need_longer_than_sync_limit_for_an_epoch_elect_a_leader() {
         let mut script = Script::running(json!({ "tick_ms": 1000, "sync_limit": 2, "init_limit": init_limit }), THREE);
         script.stop(THREE).press(json!({ "disk-delay": { "server": "1,2,3", "ms": 3500 } })).start(THREE);
         script.until(json!({ "serving": "1,2,3" })).play();
+    }
+}
+
+#[test]
+fn one_of_two_voters_gets_its_data_back_from_the_other() {
+    for (emptied, reconfig) in [(1, false), (2, false), (1, true), (2, true)] {
+        let mut script = Script::running(json!({ "reconfig": reconfig }), &[1, 2]);
+        script.stop(&[emptied]).press(wipe(emptied)).start(&[emptied]).write(&[1, 2]).play();
+    }
+}
+
+#[test]
+fn an_emptied_voter_does_not_elect_the_other_of_two_after_a_third_has_joined() {
+    for misses_commit in [false, true] {
+        let mut script = Script::running(json!({ "reconfig": true }), &[1, 2]);
+        script.start_with(&[3], THREE).write(THREE);
+        if misses_commit {
+            script.press(hold_to("COMMITANDACTIVATE", 1));
+        }
+        script.operate(&[2], json!({ "reconfig": { "voters": THREE } })).run(300);
+        let known = if misses_commit {
+            json!({ "at": 1, "voters": [1, 2], "proposed": THREE })
+        } else {
+            json!({ "at": 1, "voters": THREE })
+        };
+        script.expect(json!({ "members": known })).stop(&[1]).write(&[2, 3]).stop(&[2, 3]);
+
+        script.press(wipe(2)).start_with(&[2], &[1, 2]).start(&[1]).run(20_000);
+        script.expect(json!({ "not": { "serving": 1 } })).start(&[3]).write(THREE).play();
     }
 }
