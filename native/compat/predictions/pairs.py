@@ -90,6 +90,7 @@ READ_ONLY = with_members(deployment("Read-only", 3, {"A": [1, 2, 3], "B": [4]}),
     "load": {"writes_per_second": 10, "reads_per_second": 10, "session_ms": 9000},
 }
 FLAPPING = {"between": link(1, 2), "down_ms": 2000, "up_ms": 3000}
+SLOW_ELECTION = slow("disk", "A", 3900) + fault("crash", at(1))
 
 PAIRS = [
     Pair(ONE, "It crashes for 3 s", fault("crash", at(1), for_ms=3000)),
@@ -129,6 +130,7 @@ PAIRS = [
     Pair(LONG_TICKS, "The leader is cut off for 4 s", fault("cut-off", at(1), for_ms=4000)),
     Pair(LONG_TICKS, "The leader receives nothing", fault("cut-incoming", at(1))),
     Pair(LONG_TICKS, "Two servers' syncs take 3.9 s longer", slow("disk", 1, 3900) + slow("disk", 2, 3900)),
+    Pair(LONG_TICKS, "All syncs take 3.9 s longer, and the leader crashes", SLOW_ELECTION),
     Pair(WEIGHTS, "The heavy server crashes", fault("crash", at(11))),
     Pair(WEIGHTS, "Both light servers crash", fault("crash", at(0)) + fault("crash", at(22))),
     Pair(WEIGHTS, "The heavy server is cut off", fault("cut-off", at(11))),

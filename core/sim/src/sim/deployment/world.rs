@@ -105,6 +105,7 @@ impl World {
         for process in world.processes.iter_mut() {
             process.disk.media.accepted = latest;
             process.disk.media.current = if deployment.leader == Some(process.id) { latest } else { Epoch(1) };
+            process.counts_syncs = edition.has_one_set_of_rules();
             process.sync_time = deployment.server(process.id).and_then(|server| server.sync_us).map(around);
         }
 

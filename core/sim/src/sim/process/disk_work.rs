@@ -4,7 +4,7 @@ use super::Process;
 use crate::sim::queue::{Due, Queue};
 use crate::sim::running_snapshot::Destination;
 use crate::sim::spec::Span;
-use zebu_protocol::effect::HistoryRequest;
+use zebu_protocol::effect::{HistoryRequest, Record};
 use zebu_protocol::id::{ConnId, Zxid};
 use zebu_protocol::time::Instant;
 
@@ -13,8 +13,17 @@ impl Process {
     pub fn begin_sync(&mut self, now: Instant, usual: Span, queue: &mut Queue) {
         if self.is_running() && self.disk.begin_sync() {
             let wait = self.sync_time.unwrap_or(usual).draw(&mut self.rng) + self.disk.extra;
+            let wait = if self.counts_syncs { wait * self.real_syncs() } else { wait };
             queue.push(now + wait, Due::DiskDone { server: self.id, run: self.run });
         }
+    }
+
+    /// How many syncs in a row a real server needs for the waiting records. Transactions share one. An epoch needs one for
+    /// its file and one for the directory.
+    fn real_syncs(&self) -> u32 {
+        let is_epoch = |record: &Record| matches!(record, Record::AcceptedEpoch(_) | Record::CurrentEpoch(_));
+        let for_epochs: u32 = self.disk.waiting().0.map(|record| if is_epoch(record) { 2 } else { 0 }).sum();
+        for_epochs + u32::from(!self.disk.waiting().0.all(is_epoch))
     }
 
     /// Whether the sync that would end now has to wait: the disk hangs, or a scenario has not asked for it yet.

@@ -46,6 +46,8 @@ pub(crate) struct Process {
     pub held_records: Vec<(Lsn, Record)>,
     /// How long a sync takes, if that differs from the other servers.
     pub sync_time: Option<Span>,
+    /// Whether its disk takes as many syncs as a real server's. Otherwise all waiting records share one.
+    pub counts_syncs: bool,
     /// The server, while the process runs.
     pub server: Option<Server<Unshared>>,
     /// Paused: nothing reaches the server, and its timers wait.
@@ -136,6 +138,7 @@ impl Process {
             disk: Disk::new(),
             held_records: Vec::new(),
             sync_time: None,
+            counts_syncs: false,
             server: None,
             paused: false,
             resumed_at: Instant::ZERO,
