@@ -402,3 +402,38 @@ fn an_emptied_voter_does_not_elect_the_other_of_two_after_a_third_has_joined() {
         script.expect(json!({ "not": { "serving": 1 } })).start(&[3]).write(THREE).play();
     }
 }
+
+#[test]
+fn a_leader_with_a_hung_disk_stands_down_for_a_quorum_that_it_does_not_reach() {
+    let mut script = Script::running(json!({ "init_limit": 300 }), THREE);
+    script.press(json!({ "cut": { "from": 1, "to": 3, "both": true } }));
+    script.until(json!({ "state": { "at": 1, "is": "looking" } }));
+    connect(&mut script, 3).press(json!({ "disk-delay": { "server": 3, "ms": 600_000 } })).press(ask("create /x"));
+
+    script.run(100).expect(json!({ "all": [{ "waiting": "A" }, { "leader": { "server": 3 } }] }));
+    script.write(&[1, 2]).play();
+}
+
+#[test]
+fn a_server_stops_voting_for_one_that_only_it_reaches() {
+    // Server 4 has the next best vote itself, and has to show it.
+    for (neighbour, others, disk_ms) in [(2, "3,4", 0), (4, "2,3", 600_000)] {
+        let mut script = Script::running(json!({ "init_limit": 300 }), FIVE);
+        script.stop(FIVE).press(json!({ "cut": { "from": 5, "to": others, "both": true } }));
+        script.press(json!({ "disk-delay": { "server": 5, "ms": disk_ms } })).start(&[neighbour, 5]);
+
+        script.expect(json!({ "state": { "at": neighbour, "is": "looking" } })).press(json!({ "restart": others }));
+        script.write(&[2, 3, 4]).expect(json!({ "leader": { "server": "2,3,4" } })).play();
+    }
+}
+
+#[test]
+fn two_candidates_that_can_not_reach_each_other_do_not_split_their_voters_for_ever() {
+    // The better one appears at each stage of the other's election.
+    for delay in (0..500).step_by(25) {
+        let mut script = Script::running(json!({ "init_limit": 300 }), FOUR);
+        script.stop(FOUR).press(json!({ "cut": { "from": 3, "to": 4, "both": true } }));
+        script.press(json!({ "restart": "1,2,3" })).run(delay).start(&[4]).run(4000);
+        script.expect(json!({ "serving": "1,2" })).write(&[1, 2]).play();
+    }
+}
