@@ -23,19 +23,19 @@
 //!
 //! | | Rule | Reason | File |
 //! |---|---|---|---|
-//! | 9 | Tell each server whether you hear it and back it. Elect only a candidate that you hear, and that doesn't deny having a quorum. | A vote may be relayed, or come from a deaf server. | `contact.rs` |
+//! | 9 | Tell each server whether you hear it and back it. Elect only a candidate that you hear, and that doesn't deny having a quorum. Beside servers that can't read this, name nobody while you have no quorum. | A vote may be relayed, or come from a deaf server. | `contact.rs` |
 //! | 10 | After a moment without a result, join a leader that you hear, or vote for the best server that you reach both ways and that a quorum backs. | Relayed votes for one candidate without a quorum would block all others. | `first_hand.rs` |
 //! | 11 | Prefer other candidates to one whose quorum port has failed. | Votes may pass where that port is closed. | `../unreachable.rs` |
-//! | 12 | Until you are in sync, leave a leader or voters that are silent or have changed their mind. | `initLimit` is for moving data. | `../patience.rs`, `../split_election.rs` |
-//! | 13 | End the final wait when all voters agree or are known to be stopped. | No better vote can come. | `votes.rs` |
-//! | 14 | A repeated vote doesn't prolong the final wait. Count again at its end. | It would never end beside a server that keeps asking. | `votes.rs` |
+//! | 12 | Until you are in sync, leave a leader or voters that are silent or have changed their mind, and withdraw your vote if your disk hangs. A discovery gets `syncLimit`. At their second attempt, slow disks and a silent leader get `initLimit`. | `initLimit` is for moving data. | `../patience.rs`, `../split_election.rs`, `contact.rs`, `../leader/establish.rs` |
+//! | 13 | End the final wait when all voters agree or are known to be stopped. Keep dialling a leader that still waits. | No better vote can come. | `votes.rs`, `../learner/` |
+//! | 14 | A repeated vote doesn't prolong the final wait. Count again at its end. Tell an observer each vote once. | Neither would end beside a server that keeps asking. | `votes.rs`, `admission.rs` |
 //! | 15 | Begin a new round if your candidate withdraws. Without a candidate, join a lower round. | That round can't succeed. | `admission.rs` |
 //! | 16 | Begin a new round if your own vote changes. | Others may have adopted the old one. | this one |
 //! | 17 | As a leader, stand down for a later promise or a longer log. | That server could never follow. | `../leader/` |
 //! | 18 | If you have lost data, don't stand, and vote only for a history that has all that you had. | You may have acknowledged a commit. | `../data_loss.rs` |
 //! | 19 | With an empty disk, rely only on notifications written after your start. | An older one may precede promises that you have lost. | `../freshness.rs` |
-//! | 20 | Ignore servers with another history. Elect nobody who lacks a known commit. | Zxids don't prove a common history. | `../foreign_data.rs` |
-//! | 21 | With an empty disk, vote for the only copy of the data. | One server could never grow to three otherwise. | `../growth.rs` |
+//! | 20 | Ignore servers with another history. Elect nobody who lacks a known commit, and don't take the members in its files. | Zxids don't prove a common history. | `../foreign_data.rs`, `../reconfig.rs` |
+//! | 21 | With an empty disk, vote for a copy that must have every commit. | One server could never grow to three otherwise, nor one of two get a new disk. | `../growth.rs` |
 //! | 22 | Count the quorums of shorter member lists too. | Each list could have its own leader. | `../member_lists.rs` |
 //! | 23 | As a future member with the longest log, show the open change to servers that lack it. | They could not vote for you, and you not for them. | `future_member.rs` |
 //!
