@@ -284,3 +284,11 @@ fn sasl_comes_first() {
         assert_eq!(out[0], ClientOutput::Event(ClientEvent::Auth { scheme: "sasl".into(), accepted: false }));
     }
 }
+
+/// Negative xids mark pings and events.
+#[test]
+fn xids_begin_again_at_one() {
+    let mut client = served();
+    client.next_xid = i32::MAX;
+    assert_eq!([client.allocate_xid(), client.allocate_xid()], [i32::MAX, 1]);
+}

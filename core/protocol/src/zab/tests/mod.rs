@@ -218,6 +218,19 @@ fn acknowledgements_before_that_of_newleader_count_after_it() {
 }
 
 #[test]
+fn a_leader_that_has_used_up_its_zxids_goes_on_in_the_next_epoch() {
+    let mut one = TestPeer::start(ME, z(1, u32::MAX - 2), &[]);
+    one.peer.role = Role::Leading(Leader::resumed(&one.peer.state, &[], one.now));
+    let last = one.propose();
+    assert_eq!(last, z(1, u32::MAX - 1));
+
+    let now = Now { mono: one.now, wall_ms: 0 };
+    assert_eq!(one.peer.next_zxid(now, &mut Effects::quiet(), &mut one.state_machine), None);
+    one.lead();
+    assert_eq!((one.propose(), one.state_machine.0), (z(2, 1), Vec::from([last])));
+}
+
+#[test]
 fn the_last_round_number_can_be_reused() {
     let mut one = TestPeer::start(ME, Zxid::ZERO, &[]);
     one.hear(1, note(ServerState::Looking, 1, (0, Zxid::ZERO), i64::MAX));
