@@ -81,6 +81,9 @@ class Member(Server):
         class_path = os.environ["APACHE_3_9_CLASS_PATH" if self.program == "3.9" else "APACHE_CLASS_PATH"]
         return [*JAVA, "-cp", class_path, "org.apache.zookeeper.server.quorum.QuorumPeerMain", str(self.config)]
 
+    def takes_votes(self) -> bool:
+        return bool(hosts.run(*hosts.inside(self.id), "ss", "-Hlt", f"sport = {ELECTION_PORT}"))
+
     def set_sync_time(self, seconds: float) -> None:
         (self.folder / "sync-time.new").write_text(str(int(seconds * 1e6)))
         (self.folder / "sync-time.new").rename(self.folder / "sync-time")

@@ -35,6 +35,8 @@ class Ending(enum.StrEnum):
 class Result:
     ending: Ending
     details: str
+    # How often all servers have served until then.
+    checks: int = 0
     # From the event until all servers have taken a write.
     seconds: float = 0
 
@@ -47,6 +49,7 @@ class Telling:
     def __init__(self, story: Story, is_oracle: bool, folder: pathlib.Path) -> None:
         self.story, self.folder, self.chance = story, folder, random.Random(str(story))
         self.step, self.writer = "first start", Writer()
+        self.checks = 0
         self.patience = 90 if "slow" in str(story) else 40
 
         voters = int(story.voters)
@@ -88,11 +91,11 @@ class Telling:
             self._require_service()
             seconds = time.monotonic() - began
         except EndedError as ended:
-            return ended.args[0]
+            return dataclasses.replace(ended.args[0], checks=self.checks)
         finally:
             self.writer.ended.set()
             self._kill(list(self.servers))
-        return self._damage() or Result(Ending.SERVES, f"{len(self.writer.acknowledged)} writes", seconds)
+        return self._damage() or Result(Ending.SERVES, f"{len(self.writer.acknowledged)} writes", seconds=seconds)
 
     def _begin(self) -> None:
         if self.story.state == "ran-alone":
@@ -213,7 +216,16 @@ class Telling:
     def _start(self, ids: list[int], members: MemberList | None) -> None:
         for one in ids:
             self.servers[one].configure(members)
-            self.servers[one].start()
+
+        # Java starts slowly. Otherwise Zebu's servers would always elect before Apache's can take part.
+        apache = [self.servers[one] for one in ids if self.servers[one].program != "zebu"]
+        for server in apache:
+            server.start()
+        self._wait("the start of Java", lambda: all(server.takes_votes() or server.mode() for server in apache))
+
+        for one in ids:
+            if self.servers[one].program == "zebu":
+                self.servers[one].start()
 
     def _kill(self, ids: list[int]) -> None:
         for one in ids:
@@ -262,6 +274,7 @@ class Telling:
         errors = [error for check in checks if (error := check.exception())]
         if errors:
             raise min(errors, key=lambda error: isinstance(error, EndedError) and error.args[0].ending != Ending.LOSES)
+        self.checks += 1
 
     def _damage(self) -> Result | None:
         for one in self.final.ids:
