@@ -58,6 +58,13 @@ impl HostNames {
         Ok(addresses.clone())
     }
 
+    /// Looks up a name that will be needed later.
+    pub(crate) fn prepare(&self, host: &str) {
+        if let Err(error) = self.look_up(host) {
+            tracing::debug!("can't look up {host} ahead of its use: {error}");
+        }
+    }
+
     /// The names whose last answer had this address.
     #[cfg(feature = "tls")]
     pub(crate) fn names_of(&self, ip: std::net::IpAddr) -> Vec<String> {

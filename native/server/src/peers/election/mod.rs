@@ -15,6 +15,7 @@ use super::peer_security::{PeerSecurity, expect_message};
 use crate::config_file::{ServerLine, ZooCfg, bracketed};
 use crate::net::descriptors::share;
 use crate::net::listen::{self, ListenError, Listener};
+use crate::support::host_names::HOST_NAMES;
 use crate::support::task;
 use bytes::{Bytes, BytesMut};
 use parking_lot::Mutex;
@@ -69,6 +70,8 @@ impl Peers {
             if *id == self.rules.me {
                 *self.rules.initial.lock() = initial_message(*id, line);
             } else {
+                // An observer is never called, but its certificate is checked against its name.
+                HOST_NAMES.prepare(&line.host);
                 self.put(*id, Place { host: line.host.clone(), port: line.election_port });
             }
         }
