@@ -256,8 +256,11 @@ async fn greet(stream: TcpStream, remote: SocketAddr, peers: &Peers) -> Result<(
         ));
     }
     let ip = remote.ip().to_canonical();
-    let named = initial.addresses.iter().filter_map(|text| Place::parse(text)).find(|place| place.is_of_use(ip));
-    let Some(peer) = peers.caller(from, named.clone()) else {
+    let stated = || initial.addresses.iter().filter_map(|text| Place::parse(text));
+    let named = stated().find(|place| place.is_of_use(ip));
+    // A new server that lists itself as 0.0.0.0 is only known by the address from which it calls.
+    let calling = stated().find(Place::is_wildcard).map(|place| Place { host: ip.to_string(), ..place });
+    let Some(peer) = peers.caller(from, named.clone().or(calling)) else {
         return Err(format!(
             "it claims to be server {from}, which is not in zoo.cfg, and its handshake has no usable address to \
              connect back to"

@@ -39,6 +39,11 @@ impl Place {
         address.is_none_or(|address| !address.is_unspecified() && (!address.is_loopback() || remote.is_loopback()))
     }
 
+    /// Whether the host stands for all addresses of its machine.
+    pub fn is_wildcard(&self) -> bool {
+        self.host.parse::<IpAddr>().is_ok_and(|address| address.is_unspecified())
+    }
+
     /// Resolves the host again and connects.
     pub async fn connect(&self, preference: IpPreference, limit: Duration) -> Result<TcpStream, Unreachable> {
         preference.connect(&self.host, self.port, limit).await.map_err(|error| match error {
