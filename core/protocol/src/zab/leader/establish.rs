@@ -212,15 +212,8 @@ impl Leader {
     ///
     /// It gets UPTODATE only once the leader is established. Until then its clients could read uncommitted data.
     ///
-    /// Apache's followers may acknowledge proposals first (ZOOKEEPER-4685), and don't repeat that. These count only after
-    /// NEWLEADER: without the epoch, a vote of that follower would not protect them.
-    pub(super) fn on_new_leader_ack(
-        &mut self,
-        state: &mut PeerState,
-        conn: ConnId,
-        zxid: Zxid,
-        cx: &mut StepContext<'_>,
-    ) {
+    /// Apache's followers may first acknowledge transactions of their history (ZOOKEEPER-4685). Those need no ACK.
+    pub(super) fn on_new_leader_ack(&mut self, conn: ConnId, zxid: Zxid, cx: &mut StepContext<'_>) {
         let Some(learner) = self.learners.get_mut(&conn) else { return };
         debug_assert_eq!(learner.step, LearnerStep::Syncing, "NEWLEADER was not sent");
         let (server, votes) = (learner.server, learner.votes);
@@ -238,13 +231,7 @@ impl Leader {
                 learner.oldest_unacked = learner.oldest_unacked.map(|(zxid, _)| (zxid, cx.now.mono));
                 cx.send(conn, PeerMsg::UpToDate);
                 self.pings.join(conn, server, votes, cx.now.mono);
-
-                let early = self.outstanding.range(..=learner.early_ack.take().unwrap_or(Zxid::ZERO));
-                for zxid in early.map(|(zxid, _)| *zxid).collect::<Vec<_>>() {
-                    self.on_ack(state, conn, zxid, cx);
-                }
             }
-            _ if self.outstanding.contains_key(&zxid) => learner.early_ack = learner.early_ack.max(Some(zxid)),
             _ => {}
         }
     }

@@ -24,9 +24,6 @@ pub(super) struct LearnerConn {
     pub(super) oldest_unacked: Option<(Zxid, Instant)>,
     /// It was sent history from the disk. It applies that after UPTODATE, and may be silent for long meanwhile.
     pub(super) is_applying_history: bool,
-    /// The last proposal that it has acknowledged before NEWLEADER.
-    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
-    pub(super) early_ack: Option<Zxid>,
     /// When the disk began to send it history.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     transfer_began: Option<Instant>,
@@ -61,7 +58,6 @@ impl LearnerConn {
             heard,
             oldest_unacked: None,
             is_applying_history: false,
-            early_ack: None,
             transfer_began: None,
             has_much_data: false,
         }
@@ -223,9 +219,21 @@ impl Leader {
         let learner = self.learners.get_mut(&conn)?;
         debug_assert!(!learner.step.gets_proposals(), "the history comes before all proposals");
 
+        // A follower of Apache 3.8 fails if NEWLEADER comes between a proposal and its COMMIT (ZOOKEEPER-4394), and may
+        // then log transactions twice. So it gets the open proposals afterwards.
+        let is_zebu = state.peers.get(&learner.server).is_some_and(|info| info.contact.is_some());
+        let defers_open_proposals = !is_zebu && state.edition.has_contacts();
+        let mut new_leader = Some(PeerMsg::NewLeader { epoch, config: state.members.last_seen().text() });
+
         let mut sent = 0;
         for entry in state.history.after(from) {
             let is_committed = entry.zxid <= committed;
+            if !is_committed
+                && defers_open_proposals
+                && let Some(packet) = new_leader.take()
+            {
+                cx.send(conn, packet);
+            }
             if is_committed || learner.votes {
                 cx.send(conn, PeerMsg::Proposal { zxid: entry.zxid, txn: entry.txn.clone() });
                 sent += 1;
@@ -237,7 +245,9 @@ impl Leader {
             }
         }
 
-        cx.send(conn, PeerMsg::NewLeader { epoch, config: state.members.last_seen().text() });
+        if let Some(packet) = new_leader {
+            cx.send(conn, packet);
+        }
         learner.step = LearnerStep::Syncing;
         Some((learner.server, sent))
     }

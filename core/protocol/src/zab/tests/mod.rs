@@ -202,19 +202,20 @@ fn acknowledgements_of_impossible_zxids_are_ignored() {
 }
 
 #[test]
-fn acknowledgements_before_that_of_newleader_count_after_it() {
+fn a_follower_of_apache_joins_while_a_proposal_is_open() {
     let mut one = TestPeer::start(ME, Zxid::ZERO, &[z(1, 1), z(1, 2)]);
     let epoch = one.lead();
-    let open = [one.propose(), one.propose(), one.propose()];
-    one.join(3, 3, z(1, 1));
+    let open = one.propose();
+    let packets: Vec<_> = sent(&one.join(3, 3, z(1, 1))).iter().map(PeerMsg::name).collect();
+    assert_eq!(packets, ["DIFF", "PROPOSAL", "COMMIT", "NEWLEADER", "PROPOSAL"]);
 
-    for zxid in [z(1, 2), open[0], open[1], z(9, 1), z(9, 0)] {
+    for zxid in [z(1, 2), z(9, 1), z(9, 0)] {
         assert!(one.packet(3, PeerMsg::Ack { zxid }).is_empty(), "{zxid}");
     }
+    assert_eq!(sent(&one.packet(3, PeerMsg::Ack { zxid: epoch.start() })), [PeerMsg::UpToDate]);
 
-    let said = one.packet(3, PeerMsg::Ack { zxid: epoch.start() });
-    assert_eq!(sent(&said).first(), Some(&PeerMsg::UpToDate));
-    assert_eq!(one.state_machine.0, [z(1, 1), z(1, 2), open[0], open[1]]);
+    one.packet(3, PeerMsg::Ack { zxid: open });
+    assert_eq!(one.state_machine.0, [z(1, 1), z(1, 2), open]);
 }
 
 #[test]
