@@ -1,4 +1,13 @@
 //! The operator of a seed: follows a plan of procedures and mistakes, while clients write.
+//!
+//! A seed has these restrictions:
+//!
+//! * Two empty servers that serve clients before the one with data starts are a new ensemble. That data is then foreign.
+//! * In a rolling restart, servers that leave are stopped first. Otherwise both member lists could have a quorum.
+//! * While a machine is replaced by rolling restart, the new list needs no leader if a quorum of the old list is stopped.
+//! * While lists differ and an old voter is stopped, no leader is needed if only new voters have the longest log.
+//! * A directory is replaced, or a file deleted, only when all other members have what this server has acknowledged.
+//! * A log is deleted only if it has changed znodes, because digests don't cover sessions.
 
 mod plan;
 
