@@ -183,6 +183,11 @@ impl Lineage {
         earlier.current.is_some() && self.last_shared_epoch(earlier) == Some(epoch) && has_last && !is_restored
     }
 
+    /// How far the history had come at most when `epoch` ended.
+    pub(crate) fn end_of(&self, epoch: Epoch) -> Zxid {
+        self.epochs_after(Some(epoch)).next().map_or(self.last, |(_, start)| start.previous)
+    }
+
     fn disproves(&self, other: &Lineage) -> Option<Conflict> {
         // Once this history has reached that epoch, one of its own servers may have these numbers.
         let epoch = other.current.filter(|_| self.current.is_some() && other.current > self.current)?;

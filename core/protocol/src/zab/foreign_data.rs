@@ -42,7 +42,10 @@ impl PeerState {
 
         for info in self.peers.values_mut() {
             let was_foreign = info.conflict().is_some();
-            info.relation = own.relation_to(&info.lineage);
+            info.relation = match info.skipped {
+                Some(zxid) => Relation::Foreign(Conflict::Skipped(zxid)),
+                None => own.relation_to(&info.lineage),
+            };
             // The proof must still be there after a restart.
             self.lineage_version += u64::from(!was_foreign && info.conflict().is_some());
         }

@@ -1,6 +1,7 @@
 //! What a server knows about another one from its notifications.
 
 use crate::config::Ensemble;
+use crate::id::Zxid;
 use crate::lineage::{Conflict, Lineage, Relation};
 use crate::time::Instant;
 use crate::wire::notification::{ServerState, Vote};
@@ -15,6 +16,9 @@ pub(super) struct PeerInfo {
     pub(super) lineage: Lineage,
     /// How its lineage compares with this server's.
     pub(super) relation: Relation,
+    /// The transaction of this server that it has left behind by starting with an old configuration file.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
+    pub(super) skipped: Option<Zxid>,
     /// Its members, if it has other voters than this server and there is no reconfiguration.
     pub(super) list: Option<Ensemble>,
     /// Whether it said this after this server started.

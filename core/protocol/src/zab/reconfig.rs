@@ -18,6 +18,7 @@
 use crate::config::{Ensemble, Member, MemberKind, Membership};
 use crate::effect::{Effects, Record};
 use crate::id::{Epoch, ServerId, Zxid};
+use crate::lineage::Lineage;
 use crate::protocol_event::ProtocolEvent;
 use crate::zab::Peer;
 use crate::zab::state::{PeerState, StateMachine, StepContext};
@@ -190,19 +191,24 @@ impl PeerState {
         let stays =
             |(id, member): (ServerId, &Member)| committed.member(id).is_some_and(|m| m.address == member.address);
         let was_removed = || committed.member(from).is_some() && newer.member(from).is_none();
-        let is_successor = version.epoch() < self.epoch_limit() && (newer.members().any(stays) || was_removed());
-        if is_successor && !self.is_from_old_file(from, &newer) {
+        if version.epoch() < self.epoch_limit() && (newer.members().any(stays) || was_removed()) {
             return Some(newer);
         }
         fx.report(|| ProtocolEvent::ConfigRejected { from, version });
         None
     }
 
-    /// Whether these are other members from the files of a server that lacks a part of this history. Such a list gets a
-    /// new version without a quorum of the present members.
-    fn is_from_old_file(&self, from: ServerId, list: &Ensemble) -> bool {
-        let lacks_history = self.peers.get(&from).is_some_and(|info| info.lineage.last < self.history.last());
-        is_first(list) && lacks_history && !list.voters().eq(self.members.committed.voters())
+    /// The end of this history, if a server with the configuration `text` has gone on without it, and with fewer voters
+    /// from its own files. No quorum of the present members has agreed to that, so the end may be committed.
+    pub(super) fn skipped_by_old_file(&self, text: &str, theirs: &Lineage) -> Option<Zxid> {
+        let (committed, last) = (&self.members.committed, self.history.last());
+        if !self.config.reconfig.is_enabled() || committed.version() == 0 || theirs.end_of(last.epoch()) >= last {
+            return None;
+        }
+
+        let list = Ensemble::parse(text).ok()?;
+        let is_from_files = is_first(&list) && list.version() > self.members.last_seen().version();
+        (is_from_files && committed.voters().any(|voter| !list.is_voter(voter))).then_some(last)
     }
 
     /// Takes over the newest configuration of the leader, from NEWLEADER. Returns its version if it is valid.

@@ -370,10 +370,15 @@ fn an_operators_list_counts_only_from_a_server_that_has_the_history() {
     for (theirs, voters) in [(z(1, 1), 3), (z(2, 1), 1)] {
         let mut one = TestPeer::start(ME, Zxid::ZERO, &[z(1, 1), z(2, 1)]);
         one.peer.state.config.reconfig = crate::config::Reconfig::Enabled { least: 1 };
+        one.peer.state.members.committed = ensemble().with_version(z(1, 1).0);
 
         let config = "server.1=s1:2888:3888:participant\nversion=300000000".into();
         one.hear(1, Notification { config, ..note(ServerState::Leading, 1, (3, theirs), 1) });
         assert_eq!(one.peer.members().voters().len(), voters, "{theirs}");
+
+        // Its later epoch must not make it the leader either.
+        one.wait(Duration::from_millis(500));
+        assert_eq!(one.peer.leader().is_none(), voters == 3, "{theirs}");
     }
 }
 
