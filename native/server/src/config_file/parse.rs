@@ -156,7 +156,7 @@ fn add_remarks(cfg: &mut ZooCfg, keys: &mut Keys<'_>, voters: usize) {
     if !cfg.storage.force_sync {
         remarks.push("forceSync=no: a power failure can lose acknowledged writes".to_string());
     }
-    if voters == 2 {
+    if voters == 2 && !cfg.ensemble.voters().any(|voter| cfg.ensemble.has_quorum(&[voter].into())) {
         remarks.push("the ensemble has only two voting servers and stops if either one fails; add a third".to_string());
     }
     if !cfg.leader_serves && !cfg.standalone && cfg.servers.len() == 1 {

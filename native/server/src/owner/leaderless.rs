@@ -138,8 +138,12 @@ fn too_few(silent: &[ServerId], without_data: &[ServerId], longest_log: ServerId
             named(silent)
         ),
     };
-    let (needed, voters) = (ensemble.quorum_size(), ensemble.voters().count());
-    format!("a leader needs {needed} of {voters} voters, but {}. {step}", facts.join(", and "))
+    let needed = if ensemble.voters().any(|voter| ensemble.group(voter).is_some()) {
+        "a quorum by groups and weights".into()
+    } else {
+        format!("{} of {} voters", ensemble.quorum_size(), ensemble.voters().count())
+    };
+    format!("a leader needs {needed}, but {}. {step}", facts.join(", and "))
 }
 
 fn named(servers: &[ServerId]) -> String {
