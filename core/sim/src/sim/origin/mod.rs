@@ -37,7 +37,7 @@ const SNAP_COUNT: u32 = 100_000;
 
 impl World {
     /// A world at time 0 whose servers have the epochs, logs and znodes of `origin`. They are numbered as in
-    /// [`Origin::in_order`].
+    /// [`Origin::in_order`]. They elect a leader in a new epoch, and any majority is a quorum.
     ///
     /// # Errors
     /// The ensemble can't be simulated, or its data can't be read.
