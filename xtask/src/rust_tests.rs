@@ -34,10 +34,11 @@ const SLOW: [&str; 11] = [
 ];
 
 /// The same for the tests of `compat`. They search many runs, and take about a minute or more.
-const SEARCHES: [&str; 4] = [
+const SEARCHES: [&str; 5] = [
     "five_restarted_servers_elect_in_every_two_way_graph",
     "five_servers_elect_in_one_way_graphs",
     "no_lesson_stalls_with_other_seeds",
+    "the_published_bugs_of_recovery_lose_a_write",
     "the_real_rules_have_no_counterexample_within_the_small_bounds",
 ];
 

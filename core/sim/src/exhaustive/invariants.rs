@@ -1,9 +1,11 @@
-//! The safety invariants that the search checks. With one write, a history is at most one transaction.
+//! The safety invariants that the search checks.
 
 use super::machine::Machine;
+use crate::sim::PublishedBug;
 use crate::sim::rule::Rule;
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 use zebu_protocol::effect::{Effect, ToClient};
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::protocol_event::PhaseName;
@@ -20,16 +22,30 @@ fn require(holds: bool, rule: Rule, why: impl FnOnce() -> String) -> Result<(), 
     if holds { Ok(()) } else { Err(Violation { rule, why: why() }) }
 }
 
-/// What the search needs to know about a state of a machine. Each zxid is that of the write, or zero.
+/// The writes of a history.
+struct Log {
+    /// The end of its snapshot, or zero. A leader has made that, and was checked to have all earlier commits.
+    base: Zxid,
+    entries: Vec<Zxid>,
+}
+
+impl Log {
+    fn contains(&self, committed: Zxid) -> bool {
+        committed <= self.base || self.entries.contains(&committed)
+    }
+}
+
+/// What the search needs to know about a state of a machine.
 pub(super) struct Facts {
     pub round: i64,
     pub serves: bool,
     pub is_timer_due: bool,
     server: ServerId,
     /// The epoch in which it is the established leader.
-    leads: Option<Epoch>,
-    logged: Zxid,
-    durable: Zxid,
+    pub leads: Option<Epoch>,
+    logged: Log,
+    durable: Log,
+    /// The last committed write, or zero.
     committed: Zxid,
 }
 
@@ -47,8 +63,14 @@ impl Facts {
             is_timer_due: machine.is_timer_due() == Some(true),
             server: machine.id(),
             leads: if let Role::Leading(leader) = peer.role() { leader.established() } else { None },
-            logged: transaction(history.last()),
-            durable: transaction(machine.media.last()),
+            logged: Log {
+                base: transaction(history.base()),
+                entries: history.entries().map(|entry| entry.zxid).collect(),
+            },
+            durable: Log {
+                base: transaction(machine.media.base()),
+                entries: machine.media.entries.iter().map(|(zxid, _)| *zxid).collect(),
+            },
             committed: if is_tentative { Zxid::ZERO } else { transaction(history.committed()) },
         }
     }
@@ -57,8 +79,9 @@ impl Facts {
 /// What has happened in a run, as far as the invariants depend on it.
 #[derive(Clone, Copy, Debug, Default, Hash)]
 pub(super) struct Past {
-    /// The write, once any server has committed it.
-    committed: Zxid,
+    /// The writes that any server has committed, and then zeros.
+    committed: [Zxid; 2],
+    pub has_lost_disk: bool,
     /// The id of the established leader of each epoch, or zero. Each epoch needs a round of its own.
     leaders: [u8; 8],
 }
@@ -69,27 +92,29 @@ impl Past {
     }
 
     /// Adds what the machines show now, and checks it against all that came before.
-    pub fn record(&mut self, all: [&Facts; 3]) -> Result<(), Violation> {
-        let was_committed = self.committed != Zxid::ZERO;
+    /// With a planted `bug`, only a write that is really lost counts, and not what leads to that.
+    pub fn record(&mut self, all: [&Facts; 3], bug: Option<PublishedBug>) -> Result<(), Violation> {
+        let before = self.committed;
         for facts in all {
             self.record_leader(facts)?;
-            self.record_commit(facts)?;
+            self.record_commits(facts)?;
         }
 
-        let (zxid, copies) = (self.committed, all.iter().filter(|facts| facts.durable == self.committed).count());
-        let rule = if was_committed { Rule::CommittedStays } else { Rule::QuorumBeforeCommit };
-        require(zxid == Zxid::ZERO || copies >= 2, rule, || {
-            format!("{zxid} is committed, but only on {copies} of 3 disks")
-        })?;
-
         let latest = all.into_iter().find(|facts| facts.leads == Some(Epoch(self.last_epoch())));
-        let lacking = latest.filter(|leader| zxid != Zxid::ZERO && leader.logged != zxid).map(|leader| leader.server);
-        lacking.map_or(Ok(()), |leader| {
-            Err(Violation {
-                rule: Rule::LeaderIsComplete,
-                why: format!("leader {leader} lacks {zxid}, which is committed"),
-            })
-        })
+        for zxid in self.committed.into_iter().filter(|zxid| *zxid != Zxid::ZERO) {
+            let copies = all.iter().filter(|facts| facts.durable.contains(zxid)).count();
+            let rule = if before.contains(&zxid) { Rule::CommittedStays } else { Rule::QuorumBeforeCommit };
+            require(bug.is_some() || copies + usize::from(self.has_lost_disk) >= 2, rule, || {
+                format!("{zxid} is committed, but only on {copies} of 3 disks")
+            })?;
+
+            if let Some(Facts { server, logged, .. }) = latest {
+                require(logged.contains(zxid), Rule::LeaderIsComplete, || {
+                    format!("leader {server} lacks {zxid}, which is committed")
+                })?;
+            }
+        }
+        Ok(())
     }
 
     fn record_leader(&mut self, facts: &Facts) -> Result<(), Violation> {
@@ -102,16 +127,22 @@ impl Past {
         })
     }
 
-    fn record_commit(&mut self, facts: &Facts) -> Result<(), Violation> {
-        let Facts { server, committed, .. } = *facts;
-        if committed == Zxid::ZERO {
-            return Ok(());
+    fn record_commits(&mut self, facts: &Facts) -> Result<(), Violation> {
+        let Facts { server, committed, logged, .. } = facts;
+        // A write may first be committed as a part of a snapshot, so they don't always become known in their order.
+        let own = logged.entries.iter().chain([&logged.base]).filter(|zxid| *zxid <= committed);
+        for zxid in own {
+            if let Some(place) = self.committed.iter_mut().find(|known| [*zxid, Zxid::ZERO].contains(known)) {
+                *place = *zxid;
+            }
         }
 
-        let before = core::mem::replace(&mut self.committed, committed);
-        require(before == Zxid::ZERO || before == committed, Rule::Agreement, || {
-            format!("server {server} has committed {committed} in the place of {before}")
-        })
+        let skipped = self.committed.into_iter().find(|zxid| zxid < committed && !logged.contains(*zxid));
+        if let Some(skipped) = skipped {
+            let why = format!("server {server} has committed {committed} in the place of {skipped}");
+            return Err(Violation { rule: Rule::Agreement, why });
+        }
+        Ok(())
     }
 }
 
@@ -145,4 +176,31 @@ pub(super) fn check_epochs(before: &Machine, after: &Machine) -> Result<(), Viol
             old.accepted, old.current, new.accepted, new.current
         )
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn having_committed(zxids: &[i64]) -> Facts {
+        let log = || Log { base: Zxid::ZERO, entries: zxids.iter().copied().map(Zxid).collect() };
+        let (server, committed) = (ServerId(1), Zxid(zxids[zxids.len() - 1]));
+        Facts {
+            round: 1,
+            serves: true,
+            is_timer_due: false,
+            server,
+            leads: None,
+            logged: log(),
+            durable: log(),
+            committed,
+        }
+    }
+
+    #[test]
+    fn agreement_fails_if_a_server_skips_the_first_write() {
+        let (both, mut past) = (having_committed(&[1, 2]), Past::default());
+        past.record([&having_committed(&[1]), &both, &both], None).unwrap();
+        assert_eq!(past.record([&having_committed(&[2]), &both, &both], None).unwrap_err().rule, Rule::Agreement);
+    }
 }

@@ -1,5 +1,6 @@
 //! One server with its disk and its clock.
 
+use crate::sim::PublishedBug;
 use crate::sim::disk::Media;
 use alloc::collections::VecDeque;
 use bytes::Bytes;
@@ -14,6 +15,7 @@ use zebu_protocol::server::{Recovered, Server, Unshared};
 use zebu_protocol::state_hash::StateHash;
 use zebu_protocol::time::{Instant, Now};
 use zebu_protocol::tree::Tree;
+use zebu_protocol::wire::notification::ServerState;
 
 #[derive(Clone)]
 pub(super) struct Machine {
@@ -37,7 +39,7 @@ pub(super) fn hash(value: &impl Serialize) -> u64 {
 }
 
 impl Machine {
-    pub fn start(config: Config, media: Media, now: Instant, fx: &mut Effects) -> Machine {
+    pub fn start(config: Config, seed: u64, media: Media, now: Instant, fx: &mut Effects) -> Machine {
         let read =
             |(zxid, body): &(Zxid, Bytes)| Tree::read_body(body.clone(), *zxid).expect("a leader has written it");
         let recovered = Recovered {
@@ -50,8 +52,7 @@ impl Machine {
             ..Recovered::empty()
         };
 
-        let (seed, lineage, time) =
-            (config.id.0.unsigned_abs(), Some(media.lineage.clone()), Now { mono: now, wall_ms: 0 });
+        let (lineage, time) = (Some(media.lineage.clone()), Now { mono: now, wall_ms: 0 });
         let server = Server::start_with_lineage(config, seed, recovered, lineage, Unshared::default(), time, fx);
         let mut machine = Machine {
             server,
@@ -98,6 +99,22 @@ impl Machine {
 
         self.store_lineage();
         self.step(Input::Synced { upto }, fx);
+    }
+
+    /// Lets a bug act if this follower has just asked to store an epoch, while transactions still wait before it.
+    pub fn misstore_epoch(&mut self, bug: PublishedBug, fx: &mut Effects) {
+        let Some(&(lsn, Record::CurrentEpoch(epoch))) = self.unsynced.back() else { return };
+        let is_logging = self.unsynced.iter().any(|(_, record)| matches!(record, Record::Txn { .. }));
+        if !is_logging || self.server.peer().server_state() != ServerState::Following {
+            return;
+        }
+
+        match bug {
+            PublishedBug::EpochBeforeHistory => self.media.current = epoch,
+            PublishedBug::AckBeforeHistory => self.step(Input::Synced { upto: lsn }, fx),
+            // No disk fails in a search.
+            PublishedBug::RejoinAfterDiskError => {}
+        }
     }
 
     pub fn fire_timer(&mut self, fx: &mut Effects) {

@@ -4,8 +4,10 @@
 
 use super::invariants::{self, Facts, Violation};
 use super::machine::{Machine, hash};
+use crate::sim::PublishedBug;
 use crate::sim::disk::Media;
 use crate::sim::spec::WorldSpec;
+use alloc::collections::VecDeque;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -45,6 +47,8 @@ pub(super) enum Event {
     Timer,
     /// It loses its memory and all that is not synced, and starts again.
     Restart,
+    /// It loses its whole disk too.
+    RestartEmpty,
 }
 
 /// What a machine asks of the network.
@@ -75,6 +79,7 @@ pub(super) struct Transition {
 /// All states that any machine has had, and the steps between them.
 pub(super) struct Machines {
     spec: WorldSpec,
+    pub bug: Option<PublishedBug>,
     states: Vec<Known>,
     numbers: BTreeMap<u64, MachineId>,
     inputs: Vec<Input>,
@@ -99,9 +104,9 @@ pub(super) fn other_end(conn: ConnId, server: ServerId) -> ServerId {
 }
 
 impl Machines {
-    pub fn new(spec: WorldSpec) -> Machines {
+    pub fn new(spec: WorldSpec, bug: Option<PublishedBug>) -> Machines {
         let (states, inputs) = (Vec::new(), Vec::new());
-        Machines { spec, states, numbers: BTreeMap::new(), inputs, input_numbers: BTreeMap::new() }
+        Machines { spec, bug, states, numbers: BTreeMap::new(), inputs, input_numbers: BTreeMap::new() }
     }
 
     pub fn machine(&self, id: MachineId) -> &Machine {
@@ -130,8 +135,8 @@ impl Machines {
         id
     }
 
-    /// The one write: a client opens a session.
-    pub fn write(&mut self) -> InputId {
+    /// A write: the client with this number opens a session.
+    pub fn write(&mut self, client: u8) -> InputId {
         let (session, passwd) = (SessionId(0), Bytes::from_static(&[0; 16]));
         let timeout_ms = self.spec.session_ms;
         let connect = ConnectRequest {
@@ -142,13 +147,14 @@ impl Machines {
             passwd,
             read_only: Some(false),
         };
-        self.number_input(Input::Submit { conn: ClientConnId(1), request: Submission::Connect(connect) })
+        self.number_input(Input::Submit { conn: ClientConnId(client.into()), request: Submission::Connect(connect) })
     }
 
     /// The first start of a server.
     pub fn start(&mut self, server: ServerId) -> Transition {
         let mut fx = Effects::quiet();
-        let machine = Machine::start(self.config(server), Media::default(), Instant::ZERO, &mut fx);
+        let machine =
+            Machine::start(self.config(server), server.0.unsigned_abs(), Media::default(), Instant::ZERO, &mut fx);
         self.carry_out(machine, fx)
     }
 
@@ -162,16 +168,21 @@ impl Machines {
             Event::Input(input) => machine.step(self.inputs[input.index()].clone(), &mut fx),
             Event::Sync => machine.finish_sync(&mut fx),
             Event::Timer => machine.fire_timer(&mut fx),
-            Event::Restart => {
-                let dials = machine.dials;
-                machine = Machine::start(self.config(machine.id()), machine.media, machine.now, &mut fx);
+            Event::Restart | Event::RestartEmpty => {
+                let (id, dials) = (machine.id(), machine.dials);
+                // The seed gives a new disk its id.
+                let (seed, media) =
+                    if event == Event::Restart { (id.0.unsigned_abs(), machine.media) } else { (0, Media::default()) };
+                machine = Machine::start(self.config(id), seed, media, machine.now, &mut fx);
                 machine.dials = dials;
             }
         }
 
         let mut transition = self.carry_out(machine, fx);
         let (before, after) = (self.machine(from), self.machine(transition.next));
-        transition.violation = transition.violation.or_else(|| invariants::check_epochs(before, after).err());
+        if event != Event::RestartEmpty {
+            transition.violation = transition.violation.or_else(|| invariants::check_epochs(before, after).err());
+        }
 
         let transition = Rc::new(transition);
         self.states[from.0 as usize].transitions.insert(event, transition.clone());
@@ -184,7 +195,8 @@ impl Machines {
 
     fn carry_out(&mut self, mut machine: Machine, mut fx: Effects) -> Transition {
         let (me, mut outputs, mut violation) = (machine.id(), Vec::new(), None);
-        for effect in fx.drain() {
+        let mut effects: VecDeque<_> = fx.drain().collect();
+        while let Some(effect) = effects.pop_front() {
             violation = violation.or_else(|| invariants::check_effect(&machine, &effect).err());
             match effect {
                 Effect::Notify { to, notification } => {
@@ -207,8 +219,14 @@ impl Machines {
                         input: self.number_input(Input::Closed { conn }),
                     });
                 }
-                Effect::Store { lsn, record } => machine.unsynced.push_back((lsn, record)),
-                // One write needs no snapshot, and no history from the disk.
+                Effect::Store { lsn, record } => {
+                    machine.unsynced.push_back((lsn, record));
+                    if let Some(bug) = self.bug {
+                        machine.misstore_epoch(bug, &mut fx);
+                        effects.extend(fx.drain());
+                    }
+                }
+                // So few writes need no snapshot, and no history from the disk.
                 _ => {}
             }
         }

@@ -1,7 +1,8 @@
 //! Tries every order of events of three servers, within bounds, and checks the safety invariants in each state.
 //!
 //! The servers are the real core. The search chooses which message arrives next, which disk ends its sync and which timer
-//! expires. At any point a client may write once, and one server may crash or one link be cut.
+//! expires. At any point a client may write once, and one server may crash or one link be cut. `recovery.rs`
+//! takes larger steps, and so gets through two writes and two crashes.
 //!
 //! ```
 //! use zebu_sim::exhaustive::{Bounds, search};
@@ -17,12 +18,14 @@
 mod invariants;
 mod machine;
 mod machines;
+mod recovery;
 mod replay;
 mod state;
 #[cfg(test)]
 mod tests;
 
 use crate::scenario::Scenario;
+use crate::sim::PublishedBug;
 use crate::sim::command::Port;
 use crate::sim::rule::Rule;
 use crate::sim::spec::{Span, WorldSpec};
@@ -32,6 +35,7 @@ use core::fmt;
 use hashbrown::HashTable;
 use invariants::Violation;
 use machines::Machines;
+use recovery::Step;
 pub use state::Move;
 use state::State;
 use zebu_protocol::config::BrokenRule;
@@ -46,6 +50,9 @@ pub enum Start {
     Deposed,
     /// Three empty servers have just sent their first votes.
     New,
+    /// As `Running`, but with two writes, two crashes and one emptied disk. So many times in turn, two servers work
+    /// together. Their election counts as one event.
+    Recovery { turns: u8 },
 }
 
 /// How far a search goes.
@@ -63,6 +70,9 @@ pub struct Bounds {
 }
 
 impl Bounds {
+    /// The search of recoveries among the small ones.
+    pub const RECOVERY: Bounds = Bounds { start: Start::Recovery { turns: 4 }, timeouts: 0, round: 4, events: None };
+
     /// Searches that take less than a minute together.
     pub const SMALL: &[Bounds] = &[
         Bounds { start: Start::Running, timeouts: 0, round: 1, events: None },
@@ -70,6 +80,7 @@ impl Bounds {
         Bounds { start: Start::Deposed, timeouts: 1, round: 3, events: Some(11) },
         Bounds { start: Start::Deposed, timeouts: 0, round: 3, events: None },
         Bounds { start: Start::New, timeouts: 1, round: 2, events: Some(8) },
+        Bounds::RECOVERY,
     ];
 
     /// Searches that take some minutes together, and several gigabytes.
@@ -87,6 +98,7 @@ impl fmt::Display for Bounds {
             Start::Running => "running",
             Start::Deposed => "deposed leader",
             Start::New => "first start",
+            Start::Recovery { turns } => return write!(f, "recovery, {turns} turns, up to round {}", self.round),
         };
         write!(f, "{start}, timeouts {}, up to round {}", self.timeouts, self.round)?;
         self.events.map_or(Ok(()), |events| write!(f, ", {events} events"))
@@ -130,7 +142,31 @@ fn spec(broken: Option<BrokenRule>) -> WorldSpec {
 
 /// Searches breadth first. `progress` gets the number of states now and then.
 pub fn search(bounds: Bounds, broken: Option<BrokenRule>, progress: &mut dyn FnMut(u64)) -> Report {
-    let mut machines = Machines::new(spec(broken));
+    search_with(bounds, broken, None, progress)
+}
+
+/// Searches the recoveries for a write that a published bug loses. The counterexample has no scenario.
+pub fn search_for_loss(bug: PublishedBug, progress: &mut dyn FnMut(u64)) -> Report {
+    search_with(Bounds::RECOVERY, None, Some(bug), progress)
+}
+
+fn steps(state: &State, bounds: Bounds, machines: &Machines) -> Vec<Step> {
+    match bounds.start {
+        Start::Recovery { turns } => state.recovery_steps(turns, machines),
+        Start::Running | Start::Deposed | Start::New => {
+            state.moves(bounds, machines).into_iter().map(Step::Single).collect()
+        }
+    }
+}
+
+fn search_with(
+    bounds: Bounds,
+    broken: Option<BrokenRule>,
+    bug: Option<PublishedBug>,
+    progress: &mut dyn FnMut(u64),
+) -> Report {
+    let mut machines = Machines::new(spec(broken), bug);
+    let mut last_moves = Vec::new();
     let (first, opening) = State::first(bounds.start, &mut machines);
     let mut seen = Seen::default();
     seen.insert(&first, 0, 0);
@@ -140,12 +176,13 @@ pub fn search(bounds: Bounds, broken: Option<BrokenRule>, progress: &mut dyn FnM
     while !level.is_empty() {
         let is_last = bounds.events.is_some_and(|events| report.depth + 1 == events.into());
         for (state, number) in core::mem::take(&mut level).into_iter().zip(&mut numbers) {
-            for (choice, step) in (0..).zip(state.moves(bounds, &machines)) {
+            for (choice, step) in (0..).zip(steps(&state, bounds, &machines)) {
                 let mut next = state.clone();
-                if let Err(Violation { rule, why }) = next.apply(step, &mut machines) {
+                last_moves.clear();
+                if let Err(Violation { rule, why }) = next.take(step, &mut machines, &mut last_moves) {
                     let mut moves = seen.path(number, first, bounds, &mut machines);
-                    moves.push(step);
-                    let scenario = replay::scenario(spec(broken), &opening, &moves);
+                    moves.extend(last_moves);
+                    let scenario = if bug.is_none() { replay::scenario(spec(broken), &opening, &moves) } else { None };
                     return Report { counterexample: Some(Counterexample { rule, why, moves, scenario }), ..report };
                 }
 
@@ -196,11 +233,11 @@ impl Seen {
             number = self.parents[number as usize];
         }
 
-        let step = |choice: u8| {
-            let step = state.moves(bounds, machines)[usize::from(choice)];
-            state.apply(step, machines).expect("the search has passed this state");
-            step
-        };
-        choices.into_iter().rev().map(step).collect()
+        let mut moves = Vec::new();
+        for choice in choices.into_iter().rev() {
+            let step = steps(&state, bounds, machines)[usize::from(choice)];
+            state.take(step, machines, &mut moves).expect("the search has passed this state");
+        }
+        moves
     }
 }

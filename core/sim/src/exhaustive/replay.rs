@@ -2,7 +2,7 @@
 
 use super::Move;
 use crate::scenario::{Condition, Player, Scenario, Step, StepAction, Text};
-use crate::sim::command::{ClientId, Command, Operation};
+use crate::sim::command::{ClientId, Command, DiskDamage, Operation};
 use crate::sim::fault::{Fault, TimerAct};
 use crate::sim::spec::WorldSpec;
 use alloc::string::ToString;
@@ -58,6 +58,10 @@ fn actions(event: Move) -> Vec<StepAction> {
                 [Command::Fault(Fault::LoseTail { server }), Command::Kill { server }, Command::Restart { server }];
             commands.map(give).into()
         }
+        Move::LoseDisk(server) => {
+            let damage = Command::Damage { server, what: DiskDamage::Everything };
+            [Command::Kill { server }, damage, Command::Restart { server }].map(give).into()
+        }
         Move::Cut(a, b) => Vec::from([give(Command::Reset { a, b })]),
     };
     actions.push(SETTLE);
@@ -75,6 +79,7 @@ fn caption(event: Move) -> Text {
         Move::Timeout(server) => format!("服务器 {server} 的下一个计时器到期。"),
         Move::Write(server) => format!("客户端在服务器 {server} 上写入。"),
         Move::Crash(server) => format!("服务器 {server} 崩溃并重新启动。"),
+        Move::LoseDisk(server) => format!("服务器 {server} 崩溃，并以空磁盘重新启动。"),
         Move::Cut(a, b) => format!("服务器 {a} 和 {b} 之间的连接断开。"),
     };
     Text { en: event.to_string(), zh }

@@ -14,7 +14,7 @@ use zebu_protocol::id::ServerId;
 use zebu_protocol::input::Input;
 use zebu_protocol::state_hash::StateHash;
 
-const SERVERS: [ServerId; 3] = [ServerId(1), ServerId(2), ServerId(3)];
+pub(super) const SERVERS: [ServerId; 3] = [ServerId(1), ServerId(2), ServerId(3)];
 
 /// An event that the search chooses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,6 +32,8 @@ pub enum Move {
     Crash(ServerId),
     /// All connections between these servers break.
     Cut(ServerId, ServerId),
+    /// This server crashes, and starts again with an empty disk.
+    LoseDisk(ServerId),
 }
 
 impl fmt::Display for Move {
@@ -43,6 +45,7 @@ impl fmt::Display for Move {
             Move::Timeout(server) => write!(f, "The next timer of server {server} expires."),
             Move::Write(server) => write!(f, "A client writes at server {server}."),
             Move::Crash(server) => write!(f, "Server {server} crashes and starts again."),
+            Move::LoseDisk(server) => write!(f, "Server {server} crashes and starts again with an empty disk."),
             Move::Cut(a, b) => write!(f, "The connections between servers {a} and {b} break."),
         }
     }
@@ -78,9 +81,13 @@ pub(super) struct State {
     /// For each server: whether the other two have an election connection.
     are_connected: [bool; 3],
     past: Past,
-    timeouts: u8,
-    has_failed: bool,
-    has_written: bool,
+    pub timeouts: u8,
+    pub failures: u8,
+    pub writes: u8,
+    /// In the search of recoveries: the id of the server that waits while the other two work together.
+    pub waiting: Option<u8>,
+    /// How often a pair has begun to do so.
+    pub turns: u8,
 }
 
 /// Events that follow from a move at once.
@@ -95,7 +102,7 @@ fn third(a: ServerId, b: ServerId) -> usize {
     3 - index(a) - index(b)
 }
 
-fn others(server: ServerId) -> impl Iterator<Item = ServerId> {
+pub(super) fn others(server: ServerId) -> impl Iterator<Item = ServerId> {
     SERVERS.into_iter().filter(move |other| *other != server)
 }
 
@@ -142,8 +149,10 @@ impl State {
             are_connected: [false; 3],
             past: Past::default(),
             timeouts: 0,
-            has_failed: false,
-            has_written: false,
+            failures: 0,
+            writes: 0,
+            waiting: None,
+            turns: 0,
         };
 
         let mut next = Consequences::new();
@@ -156,6 +165,10 @@ impl State {
 
     pub fn machine(&self, server: ServerId) -> MachineId {
         self.machines[index(server)]
+    }
+
+    pub fn has_lost_disk(&self) -> bool {
+        self.past.has_lost_disk
     }
 
     pub fn last_epoch(&self) -> i64 {
@@ -178,13 +191,13 @@ impl State {
         let mut moves: Vec<_> = self.deliveries().chain(self.syncs(machines)).collect();
         for server in SERVERS {
             let machine = self.machine(server);
-            if !self.has_written && machines.facts(machine).serves {
+            if self.writes == 0 && machines.facts(machine).serves {
                 moves.push(Move::Write(server));
             }
             if self.timeouts < bounds.timeouts && machines.machine(machine).is_timer_due().is_some() {
                 moves.push(Move::Timeout(server));
             }
-            if !self.has_failed {
+            if self.failures == 0 {
                 moves.push(Move::Crash(server));
                 moves.extend(others(server).filter(|other| *other > server).map(|other| Move::Cut(server, other)));
             }
@@ -192,7 +205,7 @@ impl State {
         moves
     }
 
-    fn deliveries(&self) -> impl Iterator<Item = Move> {
+    pub fn deliveries(&self) -> impl Iterator<Item = Move> {
         self.messages.chunk_by(|a, b| a.0 == b.0).map(|queue| {
             let (channel, (from, to)) = (queue[0].0, queue[0].0.ends());
             Move::Deliver(from, to, channel.port)
@@ -217,18 +230,26 @@ impl State {
                 next.push_back((server, Event::Timer));
             }
             Move::Write(server) => {
-                self.has_written = true;
-                next.push_back((server, Event::Input(machines.write())));
+                self.writes += 1;
+                next.push_back((server, Event::Input(machines.write(self.writes))));
             }
-            Move::Crash(server) => self.crash(server, &mut next, machines),
+            Move::Crash(server) => {
+                self.crash(server, machines);
+                next.push_back((server, Event::Restart));
+            }
+            Move::LoseDisk(server) => {
+                self.crash(server, machines);
+                self.past.has_lost_disk = true;
+                next.push_back((server, Event::RestartEmpty));
+            }
             Move::Cut(a, b) => self.cut(a, b, &mut next, machines),
         }
         self.settle(next, machines)
     }
 
     /// The packets that it has sent still arrive, and then the end of their connection.
-    fn crash(&mut self, server: ServerId, next: &mut Consequences, machines: &mut Machines) {
-        self.has_failed = true;
+    fn crash(&mut self, server: ServerId, machines: &mut Machines) {
+        self.failures += 1;
         for other in others(server) {
             self.are_connected[third(server, other)] = false;
             self.messages.retain(|(channel, _)| channel.port == Port::Quorum || !channel.is_between(server, other));
@@ -238,11 +259,10 @@ impl State {
             let closed = machines.number_input(Input::Closed { conn });
             self.push(Channel::new(server, other_end(conn, server), Port::Quorum), closed);
         }
-        next.push_back((server, Event::Restart));
     }
 
     fn cut(&mut self, a: ServerId, b: ServerId, next: &mut Consequences, machines: &mut Machines) {
-        self.has_failed = true;
+        self.failures += 1;
         self.are_connected[third(a, b)] = false;
         self.messages.retain(|(channel, _)| !channel.is_between(a, b));
 
@@ -258,11 +278,13 @@ impl State {
     fn settle(&mut self, mut next: Consequences, machines: &mut Machines) -> Result<(), Violation> {
         while let Some((server, event)) = next.pop_front().or_else(|| self.due_timer(machines)) {
             let transition = machines.step(self.machine(server), event);
-            transition.violation.clone().map_or(Ok(()), Err)?;
+            if machines.bug.is_none() {
+                transition.violation.clone().map_or(Ok(()), Err)?;
+            }
 
             self.machines[index(server)] = transition.next;
             self.send(server, &transition, &mut next, machines);
-            self.past.record(self.machines.map(|machine| machines.facts(machine)))?;
+            self.past.record(self.machines.map(|machine| machines.facts(machine)), machines.bug)?;
         }
 
         // Nothing arrives at a closed end.

@@ -30,6 +30,20 @@ fn each_broken_rule_without_a_reconfiguration_has_a_counterexample_that_the_simu
     }
 }
 
+#[test]
+fn the_published_bugs_of_recovery_lose_a_write() {
+    for bug in [PublishedBug::EpochBeforeHistory, PublishedBug::AckBeforeHistory] {
+        let found = search_for_loss(bug, &mut |_| {}).counterexample;
+        assert_eq!(found.map(|found| found.rule), Some(Rule::LeaderIsComplete), "{}", bug.name());
+    }
+}
+
+#[test]
+fn the_simulator_confirms_a_counterexample_of_the_recoveries() {
+    let found = search(Bounds::RECOVERY, Some(BrokenRule::AckBeforeSync), &mut |_| {}).counterexample.unwrap();
+    assert!(found.scenario.is_some(), "{found:?}");
+}
+
 /// So any counterexample opens in the lab. These runs go far beyond the bounds of a search.
 #[test]
 fn the_simulator_reaches_the_same_states_by_the_same_moves() {
@@ -46,7 +60,7 @@ fn the_simulator_reaches_the_same_states_by_the_same_moves() {
         )
     };
 
-    let mut machines = Machines::new(spec(None));
+    let mut machines = Machines::new(spec(None), None);
     for (seed, start) in (0..600).zip([Start::Running, Start::Deposed, Start::New].into_iter().cycle()) {
         let bounds = Bounds { start, timeouts: 3, round: 5, events: None };
         let ((mut state, opening), mut rng, mut moves) =

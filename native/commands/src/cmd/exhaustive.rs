@@ -9,6 +9,7 @@ use std::time::Instant;
 use zebu_core::config::BrokenRule;
 use zebu_core::exhaustive::{self, Bounds, Counterexample, Report};
 use zebu_core::scenario::Run;
+use zebu_core::sim::PublishedBug;
 
 /// How far the searches go.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -43,6 +44,30 @@ pub fn run(size: Size, broken: Option<BrokenRule>, file: Option<&Path>) -> ExitC
     ExitCode::SUCCESS
 }
 
+/// Searches the recoveries for a write that a bug loses. That gives exit code 1.
+pub fn run_with_bug(bug: PublishedBug, wants_file: bool) -> ExitCode {
+    if bug == PublishedBug::RejoinAfterDiskError {
+        say_error!(
+            "error: {} needs a disk error, which the exhaustive search lacks; leave out --exhaustive",
+            bug.name()
+        );
+        return ExitCode::from(2);
+    }
+    if wants_file {
+        say_error!("error: only the random search saves a run with a bug; leave out --exhaustive or --save");
+        return ExitCode::from(2);
+    }
+
+    let Report { states, counterexample, .. } = exhaustive::search_for_loss(bug, &mut |_| {});
+    let Some(found) = counterexample else {
+        say!("{} loses no write in {} states", bug.name(), HumanCount(states));
+        return ExitCode::SUCCESS;
+    };
+    say!("{} loses a write after {} events", bug.name(), found.moves.len());
+    list_events(&found);
+    ExitCode::FAILURE
+}
+
 fn search(bounds: Bounds, broken: Option<BrokenRule>) -> Report {
     let spinner = ProgressBar::new_spinner();
     let report =
@@ -51,11 +76,15 @@ fn search(bounds: Bounds, broken: Option<BrokenRule>) -> Report {
     report
 }
 
-fn show(found: &Counterexample, file: Option<&Path>) {
+fn list_events(found: &Counterexample) {
     say!("  {}: {}", found.rule.name(), found.why);
     for (number, step) in (1..).zip(&found.moves) {
         say!("  {number:2}. {step}");
     }
+}
+
+fn show(found: &Counterexample, file: Option<&Path>) {
+    list_events(found);
 
     let Some(scenario) = &found.scenario else {
         return say_error!(

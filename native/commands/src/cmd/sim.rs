@@ -94,7 +94,7 @@ const SWEEP_OPTIONS: [&str; 12] = [
 ];
 
 /// The options that have no meaning without random faults.
-const RANDOM_OPTIONS: [&str; 12] = [
+const RANDOM_OPTIONS: [&str; 11] = [
     "seeds",
     "from",
     "seed",
@@ -105,7 +105,6 @@ const RANDOM_OPTIONS: [&str; 12] = [
     "failures",
     "operator",
     "log_digests",
-    "bug",
     "no_reduce",
 ];
 
@@ -169,6 +168,9 @@ type SeedResult = Result<Outcome, String>;
 
 /// Runs the seeds. The exit code is 1 if a rule was broken.
 pub fn run(args: Args) -> ExitCode {
+    if let (Some(bug), Some(_)) = (args.bug, args.exhaustive) {
+        return exhaustive::run_with_bug(bug, args.save.is_some());
+    }
     if args.bug.is_some() {
         let search = || Search::new(args.seed.unwrap_or(args.from), None, args.bug);
         return ExitCode::from(u8::from(reduced_run::report(search, args.save.as_deref())));
