@@ -5,8 +5,6 @@
 //!
 //! * The other server has always been the only voter. So no quorum of this history has included the empty server, and
 //!   the other server has everything that was committed.
-//! * Or the other server is in every quorum, as each of two voters is. Then it has every commit and every promise. That
-//!   is not certain during a reconfiguration, so a leader with an open one counts no empty server.
 //! * Or the other server's history ends in a time when it was alone, or with a restore, and every voter says that it has
 //!   no more. If one disk is lost, a committed transaction is still on another one. This covers a growth that was
 //!   interrupted, and a former member that was started alone while the others went on.
@@ -14,7 +12,7 @@
 //! Empty servers that were started first may already have a leader. If they have no transaction yet, they leave it.
 
 use crate::disk_integrity::DiskIntegrity;
-use crate::id::{Epoch, ServerId, Zxid};
+use crate::id::{Epoch, Zxid};
 use crate::lineage::{Lineage, Relation};
 use crate::protocol_event::StandDown;
 use crate::wire::notification::ServerState;
@@ -39,36 +37,10 @@ impl PeerState {
         let has_answered = |info: &&PeerInfo| info.state == ServerState::Looking || info.lineage.last == Zxid::ZERO;
         let all_answered = fresh().filter(has_answered).count() + 1 == self.members.voters().len();
 
+        let copies = fresh().filter(|info| info.state == ServerState::Looking && info.list.is_none());
+        let mut copies = copies.map(|info| &info.lineage).filter(|copy| copy.ends_alone());
         let was_always_alone = |copy: &Lineage| copy.led_alone.is_some() && !copy.identity.was_replicated;
-        let has_all_commits = |server, copy: &Lineage| {
-            (copy.ends_alone() && (was_always_alone(copy) || all_answered)) || self.has_all_that_was_lost(server, copy)
-        };
-
-        self.known_voters()
-            .filter(|(_, info)| info.is_fresh && info.state == ServerState::Looking && info.list.is_none())
-            .find(|(server, info)| has_all_commits(*server, &info.lineage) && self.contains_all(&info.lineage))
-            .map(|(_, info)| info.lineage.last)
-    }
-
-    /// Whether this server has lost its vote, and no quorum can have done without `server`.
-    fn has_all_that_was_lost(&self, server: ServerId, copy: &Lineage) -> bool {
-        let others = self.members.voters().into_iter().filter(|voter| *voter != server).collect();
-        let is_in_every_quorum = self.members.proposed.is_none() && !self.members.has_quorum(&others);
-        self.integrity.is_lost() && is_in_every_quorum && copy.current.is_some() && copy.last > Zxid::ZERO
-    }
-
-    /// Takes back the vote that this server has only for that copy.
-    pub(super) fn forget_only_copy(&mut self) {
-        if self.only_copy.take().is_some() {
-            self.integrity = DiskIntegrity::Lost { known: Zxid::ZERO };
-        }
-    }
-
-    /// Whether the promise of `server` comes from an emptied disk, while the members are changing.
-    pub(super) fn is_empty_during_change(&self, server: ServerId, current: Epoch) -> bool {
-        let has_lost_data =
-            self.peers.get(&server).is_some_and(|info| info.lineage.has_disk_id() && info.lineage.current.is_none());
-        current == Epoch(0) && has_lost_data && self.is_open_change(Zxid(self.members.last_seen().version()))
+        copies.find(|copy| (was_always_alone(copy) || all_answered) && self.contains_all(copy)).map(|copy| copy.last)
     }
 
     /// Whether no voter is known to have a transaction that `copy` lacks.
@@ -92,7 +64,8 @@ impl Peer {
             if !is_looking || state.known_voters().any(is_only) {
                 return;
             }
-            self.state.forget_only_copy();
+            self.state.only_copy = None;
+            self.state.integrity = DiskIntegrity::Lost { known: Zxid::ZERO };
         }
 
         let Some(last) = self.state.is_new().then(|| self.state.find_only_copy()).flatten() else { return };

@@ -70,12 +70,7 @@ impl Peer {
 
         let has_same_members = newer.is_like(&self.state.members.committed);
         self.state.activate(newer, cx);
-        if has_same_members {
-            return Continue(());
-        }
-
-        self.state.forget_only_copy();
-        self.restart_with(received, cx)
+        if has_same_members { Continue(()) } else { self.restart_with(received, cx) }
     }
 
     /// The sender is running, so its vote is worth waiting for. If it follows, it is no longer avoided as a leader.

@@ -35,7 +35,7 @@
 //! | 18 | If you have lost data, don't stand, and vote only for a history that has all that you had. | You may have acknowledged a commit. | `../data_loss.rs` |
 //! | 19 | With an empty disk, rely only on notifications written after your start. | An older one may precede promises that you have lost. | `../freshness.rs` |
 //! | 20 | Ignore servers with another history. Elect nobody who lacks a known commit, and don't take the members in its files. | Zxids don't prove a common history. | `../foreign_data.rs`, `../reconfig.rs` |
-//! | 21 | With an empty disk, vote for a copy that must have every commit. | One server could never grow to three otherwise, nor one of two get a new disk. | `../growth.rs` |
+//! | 21 | With an empty disk, vote for the only copy of the data. | One server could never grow to three otherwise. | `../growth.rs` |
 //! | 22 | Count the quorums of shorter member lists too. | Each list could have its own leader. | `../member_lists.rs` |
 //! | 23 | As a future member with the longest log, show the open change to servers that lack it. | They could not vote for you, and you not for them. | `future_member.rs` |
 //!

@@ -162,7 +162,6 @@ impl Leader {
         if let Stage::Agreeing { promised, .. } = &mut self.stage
             && let Some(current) = current
             && (votes || counts)
-            && !state.is_empty_during_change(server, current)
         {
             let ours = (state.current, state.claimed_last());
             if counts && (current, last) > ours && !state.breaks(BrokenRule::IgnoreEpoch) {
