@@ -437,3 +437,14 @@ fn two_candidates_that_can_not_reach_each_other_do_not_split_their_voters_for_ev
         script.expect(json!({ "serving": "1,2" })).write(&[1, 2]).play();
     }
 }
+
+#[test]
+fn a_disk_that_was_slow_and_then_hangs_does_not_cost_init_limit() {
+    let state = |is: &str| json!({ "state": { "at": 3, "is": is } });
+    let delay = |ms: u32| json!({ "disk-delay": { "server": 3, "ms": ms } });
+    let mut script = Script::running(json!({ "tick_ms": 1000, "sync_limit": 2, "init_limit": 300 }), THREE);
+    script.stop(THREE).press(delay(3000)).start(&[2, 3]).until(state("leading")).until(state("looking"));
+
+    script.stop(&[2]).run(3000).press(delay(600_000)).start(&[2]).until(state("leading"));
+    script.start(&[1]).write(&[1, 2]).play();
+}

@@ -158,7 +158,7 @@ impl Peer {
             peers: BTreeMap::new(),
             refused_leader: None,
             only_copy: None,
-            has_slow_disks: false,
+            slow_discoveries: 0,
             overruled_members: None,
             edition,
             contained_in: None,

@@ -35,7 +35,10 @@ impl Peer {
 
     /// This server is established as the leader, or in sync with one.
     pub(super) fn on_broadcast_begun(&mut self, cx: &mut StepContext<'_>) {
-        (self.doubts, self.patience, self.state.has_slow_disks) = (Doubts::default(), None, false);
+        self.doubts = Doubts::default();
+        self.patience = None;
+        self.state.slow_discoveries = 0;
+
         self.complete_lineage(cx);
         // Old transactions may have put members into the state that an operator has changed since.
         self.state.notify_state_machine(cx);

@@ -144,9 +144,9 @@ pub struct PeerState {
     /// The end of the only copy of the data, if this server is new and votes for that copy.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) only_copy: Option<Zxid>,
-    /// The disks of a quorum have taken longer than `syncLimit` to store an epoch. The next attempt gets `initLimit`.
+    /// How often in a row the disks of a quorum have not stored this server's epoch in time.
     #[cfg_attr(feature = "checkpoint", serde(default))]
-    pub(super) has_slow_disks: bool,
+    pub(super) slow_discoveries: u32,
     /// The newest members in the history at the start, if the configuration files had others.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) overruled_members: Option<Ensemble>,

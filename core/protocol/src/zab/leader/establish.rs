@@ -269,12 +269,15 @@ impl Leader {
 
 impl PeerState {
     /// The time limit for each half of the discovery. It moves no data, so `syncLimit` is enough unless disks are slow.
+    /// It doubles for those. With all of `initLimit` at once, a disk that hangs would keep the others waiting.
     pub(super) fn discovery_time(&self) -> Duration {
         let config = &self.config;
-        if self.has_slow_disks || !self.edition.has_contacts() {
+        if !self.edition.has_contacts() {
             return config.init_time();
         }
-        config.sync_time().max(config.silence_limit()).min(config.init_time())
+
+        let first = config.sync_time().max(config.silence_limit());
+        first.saturating_mul(2_u32.saturating_pow(self.slow_discoveries)).min(config.init_time())
     }
 }
 

@@ -359,7 +359,9 @@ impl Leader {
             if now < self.deadline {
                 return Ok(());
             }
-            state.has_slow_disks |= matches!(self.stage, Stage::Promising { .. } | Stage::Agreeing { .. });
+            if matches!(self.stage, Stage::Promising { .. } | Stage::Agreeing { .. }) {
+                state.slow_discoveries = state.slow_discoveries.saturating_add(1);
+            }
             return Err(StandDown::NoQuorumInTime);
         }
         if now < self.ping_at {
