@@ -1,9 +1,10 @@
 //! Looks up host names, and remembers the answers. So an ensemble can elect a leader while its name server is down or slow.
 
+use dns_lookup::{AddrInfoHints, LookupErrorKind, SockType, getaddrinfo};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::io;
-use std::net::{SocketAddr, ToSocketAddrs as _};
+use std::net::SocketAddr;
 use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
@@ -15,8 +16,9 @@ const MAX_WAIT: Duration = Duration::from_millis(100);
 const MAX_NAMES: usize = 1024;
 
 /// The names that this process has looked up.
-pub(crate) static HOST_NAMES: HostNames = HostNames::new(|host| Ok((host, 0).to_socket_addrs()?.collect()));
+pub(crate) static HOST_NAMES: HostNames = HostNames::new(ask_system);
 
+/// `NotFound` is an answer: the name doesn't exist. Any other error is the lack of one.
 type Resolver = fn(&str) -> io::Result<Vec<SocketAddr>>;
 
 pub(crate) struct HostNames {
@@ -26,7 +28,7 @@ pub(crate) struct HostNames {
 
 #[derive(Default)]
 struct Name {
-    /// The last answer that had any.
+    /// The last answer.
     addresses: Vec<SocketAddr>,
     last_error: Option<String>,
     /// When the lookup began that is under way.
@@ -100,16 +102,43 @@ impl Name {
     fn record(&mut self, answer: io::Result<Vec<SocketAddr>>) {
         self.asked_at = None;
         match answer {
-            Ok(addresses) if addresses.is_empty() => {}
             Ok(addresses) => self.addresses = addresses,
-            Err(error) => self.last_error = Some(error.to_string()),
+            Err(error) => {
+                // The address of a removed name may go to a server of another ensemble.
+                if error.kind() == io::ErrorKind::NotFound {
+                    self.addresses.clear();
+                }
+                self.last_error = Some(error.to_string());
+            }
         }
+    }
+}
+
+/// The standard library doesn't tell a name that is gone from a name server that is down.
+fn ask_system(host: &str) -> io::Result<Vec<SocketAddr>> {
+    let hints = AddrInfoHints { socktype: SockType::Stream.into(), ..AddrInfoHints::default() };
+    match getaddrinfo(Some(host), None, Some(hints)) {
+        Ok(found) => found.map(|entry| Ok(entry?.sockaddr)).collect(),
+        Err(error) if matches!(error.kind(), LookupErrorKind::NoName | LookupErrorKind::NoData) => {
+            Err(io::Error::new(io::ErrorKind::NotFound, io::Error::from(error)))
+        }
+        Err(error) => Err(io::Error::other(io::Error::from(error))),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_address_of_a_removed_name_is_forgotten() {
+        let mut name = Name::default();
+        name.record(ask_system("127.0.0.1"));
+        assert_eq!(name.addresses.len(), 1);
+
+        name.record(Err(io::ErrorKind::NotFound.into()));
+        assert_eq!(name.addresses, []);
+    }
 
     #[test]
     fn the_last_answer_serves_while_lookups_fail_or_hang() {
