@@ -113,7 +113,7 @@ fn other_list(peer: &Peer) -> Option<String> {
     let (server, list) = peer.servers_with_other_lists().next()?;
     let voters: Vec<_> = list.voters().map(|voter| voter.to_string()).collect();
     Some(format!(
-        "server {server} was last seen with other voters than this server ({}). Start all members with the same \
+        "server {server} was last seen with other voters ({}) than this server has. Start all members with the same \
          server.N lines, and stop removed servers. If server {server} is gone for good, restart this server",
         voters.join(", ")
     ))
