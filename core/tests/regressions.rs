@@ -448,3 +448,20 @@ fn a_disk_that_was_slow_and_then_hangs_does_not_cost_init_limit() {
     script.stop(&[2]).run(3000).press(delay(600_000)).start(&[2]).until(state("leading"));
     script.start(&[1]).write(&[1, 2]).play();
 }
+
+#[test]
+fn one_server_with_reconfiguration_grows_to_three_by_its_files() {
+    let mut script = Script::running(json!({ "reconfig": true }), &[1]);
+    script.stop(&[1]).start_with(&[1], THREE).start_with(&[2, 3], THREE).write(THREE).play();
+}
+
+#[test]
+fn a_server_that_was_joined_within_its_epoch_is_not_the_only_copy() {
+    let mut script = Script::running(json!({ "reconfig": true }), &[1]);
+    script.start_with(&[2], &[1, 2]).start_with(&[3], &[1, 3]).write(THREE);
+    script.operate(&[1], json!({ "reconfig": { "voters": THREE } }));
+    script.until(json!({ "members": { "at": "up", "voters": THREE } })).stop(&[1]).write(&[2, 3]).stop(&[2, 3]);
+
+    script.press(wipe(2)).start(&[1, 2]).run(20_000).expect(json!({ "not": { "serving": 1 } }));
+    script.start(&[3]).write(THREE).play();
+}

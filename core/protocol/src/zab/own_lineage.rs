@@ -10,9 +10,12 @@ impl PeerState {
     /// Sets the lineage at the start: what the data shows, and what was stored if that is about the same data. `seed`
     /// gives a new disk its id.
     pub(super) fn recover_lineage(&mut self, stored: Option<Lineage>, seed: u64, state_machine: &dyn StateMachine) {
-        let Some(stored) = stored.or_else(|| self.edition.has_one_set_of_rules().then(Lineage::default)) else {
+        let Some(mut stored) = stored.or_else(|| self.edition.has_one_set_of_rules().then(Lineage::default)) else {
             return;
         };
+
+        // The lineage is stored late, so it may have missed a reconfiguration.
+        stored.led_alone.take_if(|epoch| self.has_other_voters_since(*epoch, state_machine));
 
         let mut own = self.lineage_in_data(state_machine);
         if self.integrity.is_incomplete() {
@@ -45,6 +48,9 @@ impl PeerState {
             own.identity = if was_emptied { Identity::default() } else { stored.identity };
         }
 
+        if let Some(start) = own.led_alone.and_then(|epoch| own.epochs.get_mut(&epoch)) {
+            start.alone |= self.config.reconfig.is_enabled();
+        }
         if own.led_alone.is_some() || own.last.epoch() == Epoch(0) {
             own.committed = own.last;
         }
@@ -88,8 +94,12 @@ impl PeerState {
     pub(super) fn record_epoch_start(&mut self, epoch: Epoch, txn: &Bytes, state_machine: &dyn StateMachine) {
         let Some(stamp) = state_machine.stamp(txn) else { return };
         let previous = self.history.last();
+
+        // With reconfiguration, other voters may join within the epoch. The next start knows whether they have.
+        let keeps_members = !self.config.reconfig.is_enabled();
         self.change_lineage(|lineage| {
-            lineage.add_epoch(epoch, EpochStart { stamp, previous, alone: lineage.led_alone == Some(epoch) });
+            let alone = keeps_members && lineage.led_alone == Some(epoch);
+            lineage.add_epoch(epoch, EpochStart { stamp, previous, alone });
         });
     }
 
@@ -107,9 +117,10 @@ impl PeerState {
         }
     }
 
-    /// This server is established as the leader. With reconfiguration, other voters may join within the epoch.
+    /// This server is established as the leader.
     pub(super) fn record_leadership(&mut self, epoch: Epoch) {
-        if !self.config.reconfig.is_enabled() && self.members.voters().len() == 1 {
+        let notices_company = self.edition.records_identity() || !self.config.reconfig.is_enabled();
+        if notices_company && self.members.voters().len() == 1 {
             self.change_lineage(|lineage| lineage.led_alone = Some(epoch));
         }
     }

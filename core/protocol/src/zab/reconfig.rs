@@ -57,6 +57,13 @@ impl PeerState {
         state_machine.membership_held().and_then(|text| Ensemble::parse(&text).ok()).into_iter().chain(open)
     }
 
+    /// Whether a change in `epoch` or later has a voter besides this server.
+    pub(super) fn has_other_voters_since(&self, epoch: Epoch, state_machine: &dyn StateMachine) -> bool {
+        self.changes_in_history(state_machine)
+            .filter(|change| change.version() > epoch.start().0)
+            .any(|change| change.voters().any(|voter| voter != self.config.id))
+    }
+
     /// Whether a configuration in the history is from before the operator's list.
     pub(super) fn is_overruled(&self, change: &Ensemble) -> bool {
         self.edition.records_identity()
@@ -101,6 +108,10 @@ impl PeerState {
         if next.version() <= self.members.committed.version() || self.members.proposed.as_ref() == Some(&next) {
             return;
         }
+        if next.voters().any(|voter| voter != self.config.id) {
+            self.record_company();
+        }
+
         let open = self.members.proposed.take().filter(|e| !is_first(e) && e.version() < next.version());
         let open = open.filter(|e| self.holds(e, cx.state_machine));
         let (version, voters, observers) = sides(&next);
