@@ -375,6 +375,23 @@ fn servers_that_all_need_longer_than_sync_limit_for_an_epoch_elect_a_leader() {
 }
 
 #[test]
+fn one_of_two_voters_gets_its_data_back_from_the_other() {
+    for (emptied, reconfig) in [(1, false), (2, false), (1, true), (2, true)] {
+        let mut script = Script::running(json!({ "reconfig": reconfig }), &[1, 2]);
+        script.stop(&[emptied]).press(wipe(emptied)).start(&[emptied]).write(&[1, 2]);
+        script.stop(&[1, 2]).press(wipe(emptied)).start(&[1, 2]).write(&[1, 2]).play();
+    }
+}
+
+#[test]
+fn an_emptied_voter_does_not_elect_the_other_of_two_during_a_growth() {
+    let mut script = Script::running(json!({}), &[1, 2]);
+    script.start_with(&[3], THREE).stop(&[2]).start_with(&[2], THREE).write(THREE);
+    script.stop(&[1]).write(&[2, 3]).stop(&[2, 3]).press(wipe(2));
+    script.start_with(&[1, 2], &[1, 2]).run(20_000).expect(json!({ "not": { "serving": 1 } })).play();
+}
+
+#[test]
 fn an_emptied_voter_does_not_elect_the_other_of_two_if_the_data_is_from_three() {
     let mut script = Script::running(json!({}), THREE);
     script.stop(&[1]).write(&[2, 3]).stop(&[2, 3]).press(wipe(2));

@@ -6,8 +6,10 @@
 
 use super::{Conflict, Lineage};
 use crate::collections::BTreeMap;
+use crate::config::Ensemble;
 use crate::id::{Epoch, ServerId, Zxid};
 use crate::rng::Rng;
+use crate::state_hash::StateHash;
 use serde::{Deserialize, Serialize};
 
 /// The most members whose disks are remembered.
@@ -24,7 +26,14 @@ pub(crate) struct Identity {
     pub(crate) restore: Option<Restore>,
     /// Whether this history has ever had several voters.
     pub(crate) was_replicated: bool,
+    /// The voters of the history's epoch. Only recorded if they have no quorum without one of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) voters: Option<(Epoch, VotersDigest)>,
 }
+
+/// Differs between ensembles that have other voters, groups or weights.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct VotersDigest(pub(super) u64);
 
 /// Tells a data directory from all others that its server has had.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,6 +53,18 @@ pub(crate) struct Restore {
 impl DiskId {
     pub(crate) fn draw(seed: u64) -> DiskId {
         DiskId(Rng::new(seed).next_u64())
+    }
+}
+
+impl VotersDigest {
+    pub(crate) fn of(ensemble: &Ensemble) -> VotersDigest {
+        let mut digest = StateHash::new();
+        for voter in ensemble.voters() {
+            digest.word(voter.0.cast_unsigned());
+            digest.word(ensemble.group(voter).unwrap_or(0).cast_unsigned());
+            digest.word(ensemble.weight(voter).unwrap_or(1).into());
+        }
+        VotersDigest(digest.finish())
     }
 }
 

@@ -1,6 +1,6 @@
 //! A lineage as one line of text: words of the form `key=number,number`, with hexadecimal numbers.
 
-use super::identity::{DiskId, Identity, Restore};
+use super::identity::{DiskId, Identity, Restore, VotersDigest};
 use super::{EpochStart, Lineage, MAX_ZNODES};
 use crate::id::{Epoch, ServerId, Zxid};
 use alloc::format;
@@ -60,6 +60,9 @@ impl Lineage {
                 self.identity.restore = Some(Restore { base, skipped, disk });
             }
             ("replicated", &[flag]) => self.identity.was_replicated = flag != 0,
+            ("voters", &[number, digest]) => {
+                self.identity.voters = Some((epoch(number)?, VotersDigest(digest.cast_unsigned())));
+            }
             // Later versions may know more facts.
             _ => {}
         }
@@ -80,10 +83,11 @@ impl fmt::Display for Lineage {
         self.oldest.created.iter().try_for_each(|(zxid, time)| write!(f, " znode={:x},{time:x}", zxid.0))?;
         self.disproved.iter().try_for_each(|(epoch, last)| write!(f, " disproved={:x},{:x}", epoch.0, last.0))?;
 
-        let Identity { own, known, restore, was_replicated } = &self.identity;
+        let Identity { own, known, restore, was_replicated, voters } = &self.identity;
         own.iter().try_for_each(|(server, disk)| write!(f, " disk={:x},{:x}", server.0, disk.0))?;
         known.iter().try_for_each(|(server, disk)| write!(f, " member={:x},{:x}", server.0, disk.0))?;
         restore.iter().try_for_each(|r| write!(f, " restore={:x},{:x},{:x}", r.base.0, r.skipped.0, r.disk.0))?;
+        voters.iter().try_for_each(|(epoch, digest)| write!(f, " voters={:x},{:x}", epoch.0, digest.0))?;
         f.write_str(if *was_replicated { " replicated=1" } else { "" })
     }
 }

@@ -108,7 +108,9 @@ impl PeerState {
                 Vote { leader: self.config.id, zxid: self.history.last(), epoch: self.current }
             }
             DiskIntegrity::Damaged { .. } => {
-                nobody(self.only_copy.unwrap_or(self.claimed_last()), self.claimed_epoch())
+                let own = (self.claimed_epoch(), self.only_copy.unwrap_or(self.claimed_last()));
+                let (epoch, zxid) = self.lost_history.unwrap_or(own);
+                nobody(zxid, epoch)
             }
             // The vote tells the others at least that there was something: a promise, if nothing else.
             DiskIntegrity::Lost { known: Zxid::ZERO } => nobody(Zxid::ZERO, self.accepted),
@@ -128,6 +130,7 @@ impl PeerState {
     /// Everything that the established leader has is durable here.
     pub(super) fn mark_intact(&mut self, fx: &mut Effects) {
         self.only_copy = None;
+        self.lost_history = None;
         let was = core::mem::replace(&mut self.integrity, DiskIntegrity::Intact);
         if core::mem::take(&mut self.recovering) {
             fx.report(|| ProtocolEvent::IntegrityRestored { was });

@@ -28,7 +28,7 @@ impl PeerState {
     /// Whether this server has no transaction, except for those of a first copy that was interrupted.
     fn is_new(&self) -> bool {
         let is_empty = self.history.last() == Zxid::ZERO || self.integrity.is_lost();
-        is_empty && !self.recovering && self.is_voter()
+        is_empty && !self.recovering && self.lost_history.is_none() && self.is_voter()
     }
 
     /// The end of the only copy of the data, if a voter has one and waits for votes.

@@ -74,6 +74,11 @@ impl PeerState {
         self.peers.get(&server).is_some_and(|info| info.list.is_some() || self.members.member(server).is_none())
     }
 
+    /// Whether a voter that has data was last seen with other voters.
+    pub(super) fn has_voter_with_other_list(&self) -> bool {
+        self.known_voters().any(|(_, info)| info.list.is_some() && info.lineage.last > Zxid::ZERO)
+    }
+
     /// Whether `server` is an observer in its own list. It would acknowledge nothing for a leader that it has elected.
     pub(super) fn still_observes(&self, server: ServerId) -> bool {
         self.peers.get(&server).and_then(|info| info.list.as_ref()).is_some_and(|list| !list.is_voter(server))
@@ -123,6 +128,10 @@ impl Peer {
     /// Leaves a leader that the sender can't follow. Otherwise the sender would fall behind, and later form a quorum of
     /// its shorter list without the last transactions.
     pub(super) fn on_member_list(&mut self, received: &ReceivedNotification, cx: &mut StepContext<'_>) {
+        if self.state.has_voter_with_other_list() {
+            self.state.forget_voters();
+        }
+
         let is_news = self.state.shorter_lists().any(|(id, ..)| id == received.from);
         if is_news && self.leader().is_some_and(|leader| self.state.is_unlisted(leader)) {
             self.stand_down(StandDown::Reconfigured, cx);

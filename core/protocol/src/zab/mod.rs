@@ -25,6 +25,7 @@ pub mod leader;
 mod leaderless;
 pub mod learner;
 mod member_lists;
+mod needed_voter;
 mod own_lineage;
 mod patience;
 mod peer_info;
@@ -158,6 +159,7 @@ impl Peer {
             peers: BTreeMap::new(),
             refused_leader: None,
             only_copy: None,
+            lost_history: None,
             slow_discoveries: 0,
             overruled_members: None,
             edition,
@@ -208,6 +210,7 @@ impl Peer {
 
         self.with(now, fx, state_machine, |peer, cx| {
             peer.state.recover_config(has_member_files, cx);
+            peer.state.recover_voters();
             peer.begin_election(cx);
         });
     }

@@ -116,6 +116,9 @@ impl PeerState {
         let open = open.filter(|e| self.holds(e, cx.state_machine));
         let (version, voters, observers) = sides(&next);
         cx.fx.report(|| ProtocolEvent::ConfigProposed { version, voters, observers });
+        if !is_first(&next) {
+            self.forget_voters();
+        }
         self.members.proposed = Some(next);
         if !open.is_some_and(|open| self.activate(open, cx)) {
             self.store_config(cx.fx);
@@ -148,6 +151,7 @@ impl PeerState {
         cx.fx.report(|| ProtocolEvent::ConfigActivated { version, voters, observers });
         self.members.proposed = self.members.proposed.take().filter(|e| !is_first(e) && e.version() > next.version());
         self.members.committed = next;
+        self.record_voters();
         self.store_config(cx.fx);
         self.notify_state_machine(cx);
         true
@@ -181,8 +185,7 @@ impl PeerState {
 
     /// The first leader gives the initial configuration the start of its epoch as version.
     pub(super) fn propose_initial_config(&mut self, epoch: Epoch, cx: &mut StepContext<'_>) {
-        let known = self.members.proposed.as_ref().is_some_and(|e| !is_first(e));
-        if self.config.reconfig.is_enabled() && self.members.committed.version() == 0 && !known {
+        if self.config.reconfig.is_enabled() && self.members.committed.version() == 0 && !self.has_open_change() {
             let first = self.members.committed.clone().with_version(epoch.start().0);
             self.propose_config(first, cx);
         }
@@ -271,6 +274,11 @@ impl PeerState {
         let has_logged = || self.history.get(Zxid(next.version())).is_some();
 
         self.members.committed.may_lead(me) || (self.edition.has_contacts() && is_joining && has_logged())
+    }
+
+    /// Whether a reconfiguration is proposed, and not known to be committed.
+    pub(super) fn has_open_change(&self) -> bool {
+        self.members.proposed.as_ref().is_some_and(|next| !is_first(next))
     }
 
     /// Whether `zxid` is the open reconfiguration.

@@ -144,6 +144,9 @@ pub struct PeerState {
     /// The end of the only copy of the data, if this server is new and votes for that copy.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) only_copy: Option<Zxid>,
+    /// The epoch and the end of a history that has every commit that this server has lost. See `needed_voter.rs`.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
+    pub(super) lost_history: Option<(Epoch, Zxid)>,
     /// How often in a row the disks of a quorum have not stored this server's epoch in time.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) slow_discoveries: u32,
@@ -241,6 +244,8 @@ impl PeerState {
 
     pub(super) fn begin_epoch(&mut self, epoch: Epoch, fx: &mut Effects) -> Lsn {
         self.current = epoch;
+        self.record_voters();
+
         let lsn = self.store(Record::CurrentEpoch(epoch), fx);
         self.recovered_at = Some(lsn);
         lsn

@@ -16,6 +16,9 @@ impl Peer {
         self.require_fresh(received, cx)?;
         self.answer_inquiry(from, notification, cx)?;
         self.adopt_newer_config(received, cx)?;
+        if self.state.regain_needed_vote() {
+            return self.restart_with(received, cx);
+        }
 
         self.mark_reachable(from, notification.state);
         self.require_voter(from, cx)?;

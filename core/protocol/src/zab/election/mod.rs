@@ -32,7 +32,7 @@
 //! | 15 | Begin a new round if your candidate withdraws. Without a candidate, join a lower round. | That round can't succeed. | `admission.rs` |
 //! | 16 | Begin a new round if your own vote changes. | Others may have adopted the old one. | this one |
 //! | 17 | As a leader, stand down for a later promise or a longer log. | That server could never follow. | `../leader/` |
-//! | 18 | If you have lost data, don't stand, and vote only for a history that has all that you had. | You may have acknowledged a commit. | `../data_loss.rs` |
+//! | 18 | If you have lost data, don't stand, and vote only for a history that has all that you had. | You may have acknowledged a commit. | `../data_loss.rs`, `../needed_voter.rs` |
 //! | 19 | With an empty disk, rely only on notifications written after your start. | An older one may precede promises that you have lost. | `../freshness.rs` |
 //! | 20 | Ignore servers with another history. Elect nobody who lacks a known commit, and don't take the members in its files. | Zxids don't prove a common history. | `../foreign_data.rs`, `../reconfig.rs` |
 //! | 21 | With an empty disk, vote for the only copy of the data. | One server could never grow to three otherwise. | `../growth.rs` |
