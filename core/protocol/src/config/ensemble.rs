@@ -335,6 +335,15 @@ impl Ensemble {
         Ensemble { version, ..self }
     }
 
+    /// The same with other addresses, as `host:quorumPort:electionPort`. Servers that are no members are skipped.
+    #[must_use]
+    pub fn with_addresses(mut self, addresses: impl IntoIterator<Item = (ServerId, String)>) -> Ensemble {
+        for (id, address) in addresses {
+            self.members.entry(id).and_modify(|member| member.address = address);
+        }
+        self
+    }
+
     /// Whether members, roles, addresses and weights are the same.
     pub fn is_like(&self, other: &Ensemble) -> bool {
         self.members == other.members && self.hierarchy == other.hierarchy

@@ -13,6 +13,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use tracing::info;
 use zebu_config_file::dynamic::{self, with_sum};
+use zebu_config_file::members::lines_of;
+use zebu_config_file::server_line::bracketed;
 use zebu_config_file::text::normalize;
 use zebu_protocol::config::{Ensemble, Membership};
 use zebu_protocol::id::ServerId;
@@ -41,7 +43,7 @@ pub(super) fn dynamic_file(file: &Path, keys: &mut Keys<'_>) -> Result<Option<In
     let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     let version = name.rsplit_once('.').and_then(|(_, hex)| i64::from_str_radix(hex, 16).ok()).unwrap_or(0);
     let ensemble = dynamic::committed(&path, &text)?.with_version(version);
-    let servers = zebu_config_file::members::lines_of(&ensemble);
+    let servers = lines_of(&ensemble);
     Ok(Some(InitialMembers { servers, ensemble, proposed: proposed(file)? }))
 }
 
@@ -191,6 +193,13 @@ pub fn lines(members: &Membership) -> BTreeMap<ServerId, ServerLine> {
 /// Its host is then taken from this server's own configuration.
 pub fn reachable_lines(members: &Membership, own: &BTreeMap<ServerId, ServerLine>) -> BTreeMap<ServerId, ServerLine> {
     replace_wildcards(lines(members), own)
+}
+
+/// Like [`reachable_lines`], for the files. They are all that a server knows of the hosts at its next start.
+pub(crate) fn with_known_hosts(ensemble: &Ensemble, own: &Ensemble) -> Ensemble {
+    let lines = replace_wildcards(lines_of(ensemble), &lines_of(own));
+    let address = |line: ServerLine| format!("{}:{}:{}", bracketed(&line.host), line.quorum_port, line.election_port);
+    ensemble.clone().with_addresses(lines.into_iter().map(|(id, line)| (id, address(line))))
 }
 
 fn replace_wildcards(

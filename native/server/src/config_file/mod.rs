@@ -46,6 +46,7 @@ pub use java::{JavaArgs, JavaSettings};
 pub use kerberos::KerberosCfg;
 pub use limits::{ClientLimits, TokenRules};
 pub use members::{MAX_ID, ServerLine, bracketed};
+pub(crate) use membership::with_known_hosts;
 pub use membership::{MembershipFiles, lines, reachable_lines};
 pub use observation::{Admin, Prometheus, RestorePolicy};
 pub use operation::AuditTarget;

@@ -4,7 +4,7 @@
 //! What an operator writes into the configuration files counts against the data. Files that have only missed a change
 //! must not. So `zebu.members` has what they should say, and applies as long as they still say what they did then.
 
-use crate::config_file::{MembershipFiles, ZooCfg};
+use crate::config_file::{MembershipFiles, ZooCfg, with_known_hosts};
 use crate::support::files::{self, FileError};
 use std::path::{Path, PathBuf};
 use tracing::{error, warn};
@@ -38,6 +38,11 @@ impl MemberStore {
 
     /// Stores the members durably. Fails only if the data directory can't be written either.
     pub(super) fn write(&mut self, members: &Membership) -> Result<(), FileError> {
+        let members = &Membership {
+            committed: with_known_hosts(&members.committed, &self.listed),
+            proposed: members.proposed.as_ref().map(|proposed| with_known_hosts(proposed, &self.listed)),
+        };
+
         if let Err(failure) = self.files.write(members) {
             error!(
                 "{failure}. The new list of members is saved in the data directory, but not in the configuration \
@@ -112,6 +117,20 @@ mod tests {
 
     fn list(host: &str, version: i64) -> Ensemble {
         Ensemble::parse(&format!("server.1={host}:1:2")).unwrap().with_version(version)
+    }
+
+    #[test]
+    fn the_files_keep_the_host_of_a_leader_that_lists_itself_as_a_wildcard() {
+        for (known, leaders, stored) in [("a", "0.0.0.0", "a"), ("[fd00::1]", "[::]", "[fd00::1]"), ("a", "b", "b")] {
+            let dir = tempfile::tempdir().unwrap();
+            std::fs::write(dir.path().join("zoo.cfg"), "").unwrap();
+            let files = MembershipFiles::new(&dir.path().join("zoo.cfg"), ServerId(2));
+
+            let members = Membership { committed: list(leaders, 1), proposed: None };
+            MemberStore::with(files, list(known, 0), dir.path()).write(&members).unwrap();
+            let text = std::fs::read_to_string(dir.path().join("zoo.cfg.dynamic.1")).unwrap();
+            assert_eq!(Ensemble::parse(&text).unwrap(), list(stored, 0));
+        }
     }
 
     #[test]
