@@ -1,6 +1,7 @@
 //! Warns in the log when a server has not found a leader for a while, and says what is missing.
 
 use crate::owner::foreign_data::{RESTORE_STEPS, stays_out};
+use crate::peers::election::Election;
 use std::time::Duration;
 use tracing::warn;
 use zebu_protocol::config::Ensemble;
@@ -26,7 +27,7 @@ pub struct Leaderless {
 
 impl Leaderless {
     /// Logs a warning if it is time for one. To be called whenever the server has done something.
-    pub fn check(&mut self, peer: &Peer, now: Instant) {
+    pub fn check(&mut self, peer: &Peer, election: Option<&Election>, now: Instant) {
         if peer.phase() == PhaseName::Broadcast || stays_out(peer, now) {
             *self = Leaderless::default();
             return;
@@ -38,7 +39,7 @@ impl Leaderless {
         self.check_at = Some(now + CHECK_INTERVAL);
 
         // An operator who has followed the last advice waits for the next one.
-        let why = cause(peer, now);
+        let why = cause(peer, election, now);
         if self.warned.as_ref().is_none_or(|(last, at)| *last != why || now.since(*at) >= WARNING_INTERVAL) {
             warn!("no leader for {} seconds: {why}", now.since(since).as_secs());
             self.warned = Some((why, now));
@@ -46,11 +47,32 @@ impl Leaderless {
     }
 }
 
-fn cause(peer: &Peer, now: Instant) -> String {
+fn cause(peer: &Peer, election: Option<&Election>, now: Instant) -> String {
     let why = peer.why_no_leader(now);
     let is_certain = matches!(why, Some(NoLeader::Histories { .. } | NoLeader::OwnDisk));
-    let other_list = if is_certain { None } else { other_list(peer) };
-    other_list.or_else(|| explain(&why?, peer)).unwrap_or_else(|| progress(peer))
+    if !is_certain && let Some(other_list) = other_list(peer) {
+        return other_list;
+    }
+    let Some(why) = why else { return progress(peer) };
+
+    // The election only knows who is silent. The connection knows whether a name, a port or TLS is to blame.
+    let mut text = explain(&why, peer).unwrap_or_else(|| progress(peer));
+    for server in unreached(&why) {
+        if let Some(trouble) = election.and_then(|election| election.trouble_with(*server)) {
+            text += &format!(" [server {server}: {trouble}]");
+        }
+    }
+    text
+}
+
+fn unreached(why: &NoLeader) -> &[ServerId] {
+    match why {
+        NoLeader::TooFewVoters { silent, .. } | NoLeader::Histories { silent, .. } => silent,
+        NoLeader::LeaderOutOfReach { leader: server, .. } | NoLeader::LaterCommits(server) => {
+            std::slice::from_ref(server)
+        }
+        _ => &[],
+    }
 }
 
 /// How far the election has come, if nothing is known to be wrong.

@@ -179,7 +179,7 @@ impl Owner<'_> {
             step(server, now, Input::Tick, fx, recorder, readers);
         }
 
-        self.leaderless.check(server.peer(), now.mono);
+        self.leaderless.check(server.peer(), self.outputs.election.as_ref(), now.mono);
         self.foreign_data.check(server.peer(), now.mono);
         self.lineage.check(server.peer(), now.mono);
         if let Some(recorder) = recorder {

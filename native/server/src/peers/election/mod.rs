@@ -165,6 +165,11 @@ impl Election {
         self.peers.get(id)?.moved_to()
     }
 
+    /// Why the last attempt to connect to a peer has failed.
+    pub(crate) fn trouble_with(&self, id: ServerId) -> Option<String> {
+        self.peers.get(id)?.trouble()
+    }
+
     /// A way to try the ports of the peers.
     pub fn link_check(&self) -> LinkCheck {
         LinkCheck(self.peers.clone())

@@ -158,6 +158,11 @@ impl Peer {
         self.places.lock().moved().map(|place| place.host.clone())
     }
 
+    /// Why the last attempt to connect has failed.
+    pub fn trouble(&self) -> Option<String> {
+        self.reach.trouble()
+    }
+
     /// Sends a notification. It replaces a waiting one.
     pub fn notify(&self, note: &Notification) {
         let mut slot = self.slot.lock();

@@ -29,6 +29,11 @@ impl Reach {
         is_news
     }
 
+    /// Why the server can't be reached, if that is known.
+    pub fn trouble(&self) -> Option<String> {
+        self.trouble.lock().clone()
+    }
+
     /// Records that the server can be reached.
     pub fn succeeded(&self) {
         if self.trouble.lock().take().is_some() {
