@@ -152,7 +152,10 @@ fn too_few(silent: &[ServerId], without_data: &[ServerId], longest_log: ServerId
 
     let step = match (silent, without_data) {
         ([], _) => {
-            format!("Server {longest_log} has the newest data that is left. To continue with it, {RESTORE_STEPS}")
+            format!(
+                "If a server with data is missing from the server.N lines, list it again. Otherwise server \
+                 {longest_log} has the newest data that is left. To continue with it, {RESTORE_STEPS}"
+            )
         }
         (_, []) => format!("Start {}, or repair the connection to the election port there", named(silent)),
         _ => format!(
@@ -195,7 +198,7 @@ mod tests {
         );
 
         let all_run = too_few(&[], &[two, last], one, &three);
-        assert!(all_run.contains("Server 1 has the newest data that is left. To continue with it, stop all servers"));
+        assert!(all_run.contains("server 1 has the newest data that is left. To continue with it, stop all servers"));
         assert!(!all_run.contains("Start"));
     }
 }
