@@ -240,6 +240,12 @@ pub struct SweepSpec {
     pub(crate) model: bool,
     pub(crate) local_sessions: bool,
     pub(crate) bare: bool,
+    /// The seed may also draw weights, groups, the default tick and a slow quorum. Links of 0.2.0 lack this.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub(crate) varied: bool,
+    /// The `group.N` and `weight.N` lines that the seed has drawn.
+    #[serde(skip)]
+    pub(crate) hierarchy: String,
     /// The allowed failure modes, one bit each.
     pub(crate) failures: u32,
     /// The step at which `zebu sim --model` found a violation, or 0. The lab has no model to find it again.
@@ -391,7 +397,13 @@ impl WorldSpec {
             let kind = if i <= voters { MemberKind::Participant } else { MemberKind::Observer };
             (ServerId(i), WorldSpec::member(ServerId(i), kind, self.reconfig))
         };
-        Ensemble::new((1..=all).map(member).collect())
+        let equal = Ensemble::new((1..=all).map(member).collect());
+
+        match self.sweep.as_ref().filter(|sweep| !sweep.hierarchy.is_empty()) {
+            // The lines no longer fit if the caller has changed the number of servers since.
+            Some(sweep) => Ensemble::parse(&(equal.lines() + &sweep.hierarchy)).unwrap_or(equal),
+            None => equal,
+        }
     }
 
     /// A member as in a configuration. If the configuration can change, it has a client port.

@@ -87,7 +87,10 @@ impl DiskWipes {
                 && (media.last() > Zxid::ZERO || media.lineage.knows_disk_of(server))
         };
         let are_settled = !world.spec.reconfig || !world.is_reconfiguring();
+        // It returns with the first members. If its weight is a quorum of those, it founds a new ensemble.
+        let is_quorum_alone = world.spec.ensemble().has_quorum(&BTreeSet::from([server]));
         are_settled
+            && !is_quorum_alone
             && members.has_quorum(&rest)
             && world.processes.iter().filter(|p| is_witness(&p.id)).all(would_notice)
     }

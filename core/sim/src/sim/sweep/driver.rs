@@ -10,6 +10,7 @@ use crate::sim::rule::Rule;
 use crate::sim::spec::{SweepSpec, WorldSpec};
 use crate::sim::sweep::operator::{MACHINES, Operator};
 use crate::sim::sweep::reconfig::RandomReconfig;
+use crate::sim::sweep::variation::draw_lasting_disk_delay;
 use crate::sim::workload::model::ModelWorkload;
 use crate::sim::workload::plain::PlainWorkload;
 use crate::sim::workload::{ClientPool, objects};
@@ -33,6 +34,9 @@ const PROBE: ClientId = ClientId(1_000_000);
 /// The time between two looks at a world that recovers.
 const POLL: Duration = Duration::from_millis(50);
 
+/// The slow syncs that an election may take: those of the first attempt, and of one more with a longer time limit.
+const ELECTION_SYNCS: u32 = 16;
+
 /// What the driver waits for.
 #[derive(Clone)]
 enum Phase {
@@ -46,6 +50,8 @@ enum Phase {
     Faults,
     /// A leader, if one is possible with the links that are left. The members had this version when the wait began.
     PartialLinks(i64),
+    /// A leader, although all disks stay slow.
+    SlowDisks,
     /// A write after only this quorum was repaired.
     PartialRecovery(BTreeSet<ServerId>),
     /// A write after everything was repaired, and agreement.
@@ -216,6 +222,7 @@ impl SweepDriver {
                 self.check_leader(world);
                 self.repair(world);
             }
+            Phase::SlowDisks => self.await_slow_leader(world),
             Phase::PartialRecovery(_) => {
                 if self.has_recovered(world) {
                     self.repair(world);
@@ -304,6 +311,10 @@ impl SweepDriver {
 
     /// Before everything is repaired, many seeds must get a leader while much is still broken.
     fn end_faults(&mut self, world: &mut World) {
+        if let Some(millis) = draw_lasting_disk_delay(&world.spec) {
+            return self.elect_with_slow_disks(world, millis);
+        }
+
         let mut rng = Rng::new(self.seed).fork(90);
         match self.repair_quorum(world, &mut rng) {
             // A reconfiguration may take the votes or the clients from this quorum.
@@ -315,6 +326,31 @@ impl SweepDriver {
                 self.wait_for_leader(world);
             }
             None => self.repair(world),
+        }
+    }
+
+    fn elect_with_slow_disks(&mut self, world: &mut World, millis: u32) {
+        if let Some(server) = world.leader() {
+            world.command_if_needed(&Command::Kill { server });
+        }
+        RandomFaults::mend(world);
+        for server in world.server_ids().collect::<Vec<_>>() {
+            world.command_if_needed(&Command::DiskDelay { server, millis });
+        }
+
+        self.phase = Phase::SlowDisks;
+        self.end = world.now() + world.spec.election_bound() + Duration::from_millis(millis.into()) * ELECTION_SYNCS;
+        self.next = Some(world.now() + POLL);
+    }
+
+    fn await_slow_leader(&mut self, world: &mut World) {
+        if world.committing_leader().is_some() {
+            self.repair(world);
+        } else if world.now() < self.end {
+            self.next = Some(world.now() + POLL);
+        } else {
+            let why = format!("nobody leads, though the only fault is that all disks are slow: {}", world.summary());
+            world.violate(Rule::Progress, why);
         }
     }
 

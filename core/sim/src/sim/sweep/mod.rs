@@ -4,6 +4,7 @@
 pub(super) mod driver;
 mod operator;
 pub(in crate::sim) mod reconfig;
+mod variation;
 
 // The old name.
 #[doc(hidden)]
@@ -64,7 +65,8 @@ impl Sweep {
     pub fn spec(&self, seed: u64) -> WorldSpec {
         let SweepOptions { servers, broken, model, local_sessions, reconfig, bare } = self.options;
         let (fixed_size, failures) = (servers.is_some(), self.failures.bits());
-        let sweep = SweepSpec { fixed_size, model, local_sessions, bare, failures, ..SweepSpec::default() };
+        let varied = !bare && self.failures != FailureModes::OPERATOR;
+        let sweep = SweepSpec { fixed_size, model, local_sessions, bare, varied, failures, ..SweepSpec::default() };
         let usual = WorldSpec::default();
         let servers = servers.unwrap_or(usual.servers);
         WorldSpec { seed, servers, broken, reconfig, sweep: Some(Box::new(sweep)), ..usual }
@@ -185,7 +187,7 @@ fn draw_driver(seed: u64, spec: &mut WorldSpec) {
 
 /// Completes a [`Sweep::spec`] with the options that its seed draws. Those of any other world stay as they are.
 pub fn draw(given: WorldSpec) -> WorldSpec {
-    let Some(options) = given.sweep else { return given };
+    let Some(mut options) = given.sweep else { return given };
     let seed = given.seed;
     let modes = schedule::draw(seed, FailureModes::from_bits(options.failures));
     let mut spec = draw_spec(seed, options.fixed_size.then_some(given.servers));
@@ -199,6 +201,10 @@ pub fn draw(given: WorldSpec) -> WorldSpec {
         spec.service.local_sessions = LocalSessions::Upgrading;
     }
     spec.hazards = schedule::hazards(seed, modes, &spec);
+    // After the hazards, since a snapshot keeps a server no busier if its ticks are longer.
+    if options.varied {
+        variation::draw_tick(&mut spec);
+    }
     if options.model {
         // Observers serve clients like followers do: half of the seeds have some.
         spec.observers = (seed % 4).saturating_sub(1) as u32;
@@ -215,6 +221,10 @@ pub fn draw(given: WorldSpec) -> WorldSpec {
     if FailureModes::from_bits(options.failures) == FailureModes::OPERATOR {
         (spec.servers, spec.observers, spec.start) = (operator::MACHINES, 0, StartMode::None);
         spec.reconfig = zebu_protocol::rng::Rng::new(seed).fork(95).below(3) == 0;
+    }
+    // The quorums of an old and a new list only overlap for certain if all voters are equal.
+    if options.varied && !modes.has(FailureMode::MixedLists) {
+        options.hierarchy = variation::draw_hierarchy(&spec);
     }
     spec.sweep = Some(options);
     spec
