@@ -23,6 +23,7 @@ from functools import partial
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/kazoo"))
 
 import procedures
+import programs
 from machines import OBSERVER, Machines
 from procedures import FIVE, FOUR, ONE, THREE, Order, Procedure
 
@@ -71,8 +72,7 @@ def restart_rows(options: argparse.Namespace) -> Iterator[Row]:
     if options.old_zebu:
         yield "upgrade", partial(procedures.upgrade, old_program=[options.old_zebu, "serve"]), every(THREE)
     if class_path := os.environ.get("APACHE_CLASS_PATH"):
-        main = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
-        apache = ["java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-cp", class_path, main]
+        apache = programs.apache(class_path)
         for ids in ((1, 2, 3), (4, 5), (1, 4), (3, 5)):
             mixed = partial(procedures.mixed, procedure=three_to_five, programs=dict.fromkeys(ids, apache))
             yield f"3 to 5, Apache on {ids}", mixed, [(4, 5, 1, 2, 3), (1, 2, 3, 4, 5)]

@@ -22,7 +22,7 @@ from collections.abc import Iterator
 from concurrent.futures import ProcessPoolExecutor
 from subprocess import DEVNULL, PIPE, Popen
 
-sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / folder) for folder in ("compat/faults", "tests/kazoo")]
+sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / folder) for folder in (".", "faults", "../tests/kazoo")]
 
 import hosts
 from ensemble import PATIENCE, wait_for

@@ -12,7 +12,7 @@ import sys
 import tempfile
 from concurrent.futures import ProcessPoolExecutor
 
-sys.path += [str(pathlib.Path(__file__).resolve().parents[2] / folder) for folder in ("compat/faults", "tests/kazoo")]
+sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / folder) for folder in (".", "faults", "../tests/kazoo")]
 
 from figures import COUNTS, Figures, cell, differences, values
 from hosts import run

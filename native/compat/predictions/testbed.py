@@ -6,6 +6,7 @@ import math
 import os
 import pathlib
 
+import programs
 from ensemble import wait_for
 from kazoo.client import KazooClient
 from machines import OBSERVER, VOTER, Machine, member_line, write_config
@@ -17,9 +18,6 @@ SETTINGS = {"preAllocSize": 64, "admin.enableServer": "false", "standaloneEnable
 READ_ONLY = dict.fromkeys(["readonlymode.enabled", "localSessionsEnabled", "localSessionsUpgradingEnabled"], "true")
 # No fault affects this address, from which the servers are asked for their state.
 MONITOR = "10.0.2.200"
-# Java starts sooner with these options.
-JAVA = ["java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData"]
-APACHE = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
 
 
 class Host(Machine):
@@ -38,13 +36,11 @@ class Host(Machine):
         relay.attach([self.host], self._namespace())
 
     def command(self) -> list[str]:
-        variables = [f"LD_PRELOAD={self._library}", f"SYNC_TIME_FILE={self.folder}/sync-time"]
-        return ["nsenter", f"--net=/run/netns/{self._namespace()}", "env", *variables, *super().command()]
+        slowed = programs.with_sync_time(self._library, self.folder)
+        return ["nsenter", f"--net=/run/netns/{self._namespace()}", *slowed, *super().command()]
 
     def set_sync_time(self, microseconds: int) -> None:
-        draft = self.folder / "sync-time.new"
-        draft.write_text(str(microseconds))
-        draft.replace(self.folder / "sync-time")
+        programs.set_sync_time(self.folder, microseconds)
 
     def _namespace(self) -> str:
         return f"server{self.id}-{self._boots}"
@@ -68,7 +64,7 @@ class Testbed:
         # Apache's server takes this setting only as a system property.
         read_only = f"-Dreadonlymode.enabled={'read_only' in deployment}"
         for host in self.hosts:
-            host.program = [*JAVA, read_only, "-cp", class_path, APACHE] if class_path else None
+            host.program = programs.apache(class_path, read_only) if class_path else None
             host.boot(self.relay)
             host.set_sync_time(deployment["sync_us"])
             self._configure(host)

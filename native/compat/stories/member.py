@@ -5,6 +5,7 @@ import os
 import pathlib
 
 import hosts
+import programs
 from certificates import Authority
 from ensemble import Server
 from network import CLIENT_PORT, ELECTION_PORT, QUORUM_PORT, Network, bracketed, name
@@ -19,7 +20,14 @@ SETTINGS = {
     "admin.enableServer": "false",
     "skipACL": "yes",
 }
-JAVA = ["java", "-Xmx96m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dzookeeper.jmx.log4j.disable=true"]
+PRELOAD = pathlib.Path(os.environ["ZEBU_TEST_DIR"]) / "preload.so"
+
+
+def build_preload() -> None:
+    """Compiles the library that makes the lookups and syncs of a server slow."""
+    compat = pathlib.Path(__file__).resolve().parents[1]
+    sources = [compat / "stories/lookups.c", compat / "predictions/sync_time.c"]
+    hosts.run("cc", "-shared", "-fPIC", *sources, "-o", PRELOAD, "-ldl")
 
 
 @dataclasses.dataclass
@@ -67,34 +75,28 @@ class Member(Server):
         return f"{bracketed(self.host)}:{self.client_port}"
 
     def command(self) -> list[str]:
-        variables = [
-            f"LD_PRELOAD={pathlib.Path(os.environ['ZEBU_TEST_DIR']) / 'preload.so'}",
-            f"SYNC_TIME_FILE={self.folder / 'sync-time'}",
-            f"LOOKUP_SWITCHES={self.folder.parent}",
-            f"OWN_NAME={name(self.id)}",
-        ]
-        return [*hosts.inside(self.id), "env", *variables, *self._program()]
+        lookups = [f"LOOKUP_SWITCHES={self.folder.parent}", f"OWN_NAME={name(self.id)}"]
+        return [*hosts.inside(self.id), *programs.with_sync_time(PRELOAD, self.folder), *lookups, *self._program()]
 
     def _program(self) -> list[str]:
         if self.program == "zebu":
             return super().command()
         class_path = os.environ["APACHE_3_9_CLASS_PATH" if self.program == "3.9" else "APACHE_CLASS_PATH"]
-        return [*JAVA, "-cp", class_path, "org.apache.zookeeper.server.quorum.QuorumPeerMain", str(self.config)]
+        return [*programs.apache(class_path, "-Dzookeeper.jmx.log4j.disable=true"), str(self.config)]
 
     def takes_votes(self) -> bool:
         return bool(hosts.run(*hosts.inside(self.id), "ss", "-Hlt", f"sport = {ELECTION_PORT}"))
 
     def set_sync_time(self, seconds: float) -> None:
-        (self.folder / "sync-time.new").write_text(str(int(seconds * 1e6)))
-        (self.folder / "sync-time.new").rename(self.folder / "sync-time")
+        programs.set_sync_time(self.folder, int(seconds * 1e6))
 
-    def configure(self, members: MemberList | None) -> None:
+    def configure(self, members: MemberList | None, **settings: object) -> None:
         """Generates its configuration, as a container does. Without members it is a standalone server."""
         for old in self.folder.glob("zoo.cfg*"):
             old.unlink()
 
         own = self._ensemble_settings() if members else {"clientPort": CLIENT_PORT}
-        lines = [f"{key}={value}" for key, value in (SETTINGS | {"dataDir": self.folder} | own).items()]
+        lines = [f"{key}={value}" for key, value in (SETTINGS | {"dataDir": self.folder} | own | settings).items()]
         lines += members.lines(self.network, self.id) if members else []
         self.config.write_text("\n".join(lines) + "\n")
 

@@ -28,7 +28,7 @@ class Network:
     def __init__(self, story: Story, server_ids: list[int], folder: pathlib.Path) -> None:
         self.story = story
         hosts.own_namespaces()
-        hosts.Network(server_ids)
+        self.links = hosts.Network(server_ids)
 
         self._add_addresses([], "hub", CLIENTS)
         for server_id in server_ids:

@@ -14,12 +14,11 @@ import shutil
 import sys
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
 
-COMPAT = pathlib.Path(__file__).resolve().parents[1]
-sys.path += [str(COMPAT / "faults"), str(COMPAT.parent / "tests/kazoo")]
+sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / folder) for folder in (".", "faults", "../tests/kazoo")]
 
-from choices import Story, draw  # noqa: E402
-from hosts import run  # noqa: E402
-from telling import Ending, Result, Telling  # noqa: E402
+from choices import Story, draw
+from member import build_preload
+from telling import Ending, Result, Telling
 
 FOLDER = pathlib.Path(os.environ["ZEBU_TEST_DIR"])
 REASON = re.compile(r"no leader for \d+ seconds: .*|ERROR .*")
@@ -79,8 +78,7 @@ def main() -> int:
     parser.add_argument("--jobs", type=int, default=8, help="the number of stories that run at the same time")
     options = parser.parse_args()
 
-    sources = [COMPAT / "stories/lookups.c", COMPAT / "predictions/sync_time.c"]
-    run("cc", "-shared", "-fPIC", *sources, "-o", FOLDER / "preload.so", "-ldl")
+    build_preload()
     with ThreadPoolExecutor(options.jobs) as pool:
         verdicts = collections.Counter(pool.map(run_story, options.only or draw(options.seed, options.count)))
 

@@ -1,4 +1,4 @@
-//! Cuts links between five real servers, of Zebu and of Apache. The cases are in `native/compat/faults/graphs.py`.
+//! Cuts links between five real servers, of Zebu and of Apache. The cases are in `native/compat/stories/graphs.py`.
 
 use std::process::Command;
 
@@ -19,7 +19,7 @@ pub fn run(progress: &ProgressLine) -> Result<Outcome> {
     setup::isolated_hosts(progress)?;
 
     let mut command = Command::new(setup::python(progress)?);
-    command.arg("-B").arg(root().join("native/compat/faults/graphs.py"));
+    command.arg("-B").arg(root().join("native/compat/stories/graphs.py"));
     command.env("ZEBU", zebu(progress)?).env("APACHE_CLASS_PATH", setup::apache(progress)?.class_path);
 
     table_script(command, "graphs", progress)

@@ -15,13 +15,18 @@ import re
 import shutil
 import socket
 import struct
-import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 
+sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / folder) for folder in (".", "faults", "../tests/kazoo")]
+
 import hosts
+from certificates import Authority
+from choices import Story
+from member import Member, MemberList, build_preload
+from network import Network
 
 SERVERS = range(1, 6)
 LEADER = 5
@@ -107,51 +112,43 @@ def cut_pairs(graph: str) -> Iterator[tuple[int, int]]:
             yield int(target), int(source)
 
 
-def start(program: list[str], server_id: int, folder: pathlib.Path) -> subprocess.Popen[bytes]:
+def measure(program: str, graph: str, folder: pathlib.Path) -> Result:
     folder.mkdir(parents=True)
-    (folder / "myid").write_text(str(server_id))
-    lines = [f"tickTime={TICK * 1000}", "initLimit=10", f"syncLimit={SYNC_LIMIT}", f"dataDir={folder}"]
-    lines += ["clientPort=2181", "admin.enableServer=false", "preAllocSize=64"]
-    lines += [f"server.{other}={hosts.address(other)}:2888:3888" for other in SERVERS]
-    (folder / "zoo.cfg").write_text("\n".join(lines))
-
-    with (folder / "log").open("w") as log:
-        return subprocess.Popen([*hosts.inside(server_id), *program, folder / "zoo.cfg"], stdout=log, stderr=log)
-
-
-def measure(program: list[str], graph: str, folder: pathlib.Path) -> Result:
-    hosts.own_namespaces()
-    network = hosts.Network(SERVERS)
-    processes: dict[int, subprocess.Popen[bytes]] = {}
+    members = MemberList(list(SERVERS), [], has_weights=False)
+    network, authority = Network(Story.named("5,literal"), members.ids, folder), Authority(folder)
+    servers: dict[int, Member] = {}
     try:
         # The first three are a quorum only with the leader.
         for group in ((3, 4, LEADER), (1, 2)):
-            processes.update({server_id: start(program, server_id, folder / str(server_id)) for server_id in group})
-            serving = wait(lambda: all(b"Mode:" in ask(server_id, b"srvr") for server_id in processes), 2 * PATIENCE)
+            for server_id in group:
+                servers[server_id] = Member(server_id, program, network, authority)
+                servers[server_id].configure(members, tickTime=TICK * 1000, syncLimit=SYNC_LIMIT)
+                servers[server_id].start()
+            serving = wait(lambda: all(server.mode() for server in servers.values()), 2 * PATIENCE)
             assert serving is not None, "the servers don't start"
         assert writing_leader() == (LEADER, term(LEADER)), f"server {LEADER} doesn't lead"
         time.sleep(TICK)
 
-        network.cut(0, list(cut_pairs(graph)))
+        network.links.cut(0, list(cut_pairs(graph)))
         if "x" in graph:
-            processes[LEADER].kill()
+            servers[LEADER].kill()
 
         seconds, leader = wait(writing_leader, PATIENCE), writing_leader()
         time.sleep(0 if seconds is None else 2 * BOUND)
         return Result(seconds, writing_leader() == leader)
     finally:
-        for process in processes.values():
-            process.kill()
-            process.wait()
+        for server in servers.values():
+            if server.process:
+                server.kill()
 
 
-def run_case(name: str, program: list[str], graph: str) -> Result:
+def run_case(program: str, graph: str) -> Result:
     """Runs in a thread of its own, since namespaces belong to threads."""
-    folder = pathlib.Path(os.environ["ZEBU_TEST_DIR"]) / f"{name}-{GRAPHS.index(graph) + 1}"
+    folder = pathlib.Path(os.environ["ZEBU_TEST_DIR"]) / f"{program}-{GRAPHS.index(graph) + 1}"
     with ThreadPoolExecutor(1) as thread:
         result = thread.submit(measure, program, graph, folder).result()
 
-    if name == "apache" or is_good(result):
+    if program != "zebu" or is_good(result):
         shutil.rmtree(folder)
     else:
         print(f"FAILED {graph}: {result}\n  The logs are in {folder}", flush=True)
@@ -167,11 +164,10 @@ def main() -> int:
     parser.add_argument("--jobs", type=int, default=3, help="the number of cases that run at the same time")
     jobs = parser.parse_args().jobs
 
-    java = ["java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-cp", os.environ["APACHE_CLASS_PATH"]]
+    build_preload()
     with ThreadPoolExecutor(jobs) as pool:
-        zebu = list(pool.map(lambda graph: run_case("zebu", [os.environ["ZEBU"], "serve"], graph), GRAPHS))
-        main_class = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
-        apache = list(pool.map(lambda graph: run_case("apache", [*java, main_class], graph), GRAPHS))
+        zebu = list(pool.map(lambda graph: run_case("zebu", graph), GRAPHS))
+        apache = list(pool.map(lambda graph: run_case("3.8", graph), GRAPHS))
 
     print("| Cut links | Zebu | Apache |\n|---|---:|---:|")
     for graph, ours, theirs in zip(GRAPHS, zebu, apache, strict=True):
