@@ -68,6 +68,15 @@ class Story:
         return tuple(vars(self).values())
 
     @property
+    def lists_wildcard(self) -> bool:
+        """Whether a server lists itself as 0.0.0.0.
+
+        With dynamic files, Apache's servers take over that line from any leader, and then find it only by luck. So
+        mixed ensembles use `quorumListenOnAllIPs` there, as the manual says.
+        """
+        return self.addresses == "wildcard" and (self.files == "static" or self.programs == "zebu")
+
+    @property
     def pairs(self) -> set[tuple[str, str]]:
         return set(itertools.combinations(self.words, 2))
 

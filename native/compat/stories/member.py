@@ -62,6 +62,8 @@ class Member(Server):
         super().__init__(server_id, authority.folder / f"server{server_id}")
         self.program, self.network, self.authority = program, network, authority
         self.host, self.client_port = network.addresses(server_id)[0], CLIENT_PORT
+        # Whether it has taken a write since its disk was empty.
+        self.has_data = False
 
         self.folder.mkdir()
         (self.folder / "myid").write_text(f"{server_id}\n")
@@ -102,10 +104,11 @@ class Member(Server):
 
     def _ensemble_settings(self) -> dict[str, object]:
         story = self.network.story
+        listens_on_all = story.route == "proxy" or (story.addresses == "wildcard" and not story.lists_wildcard)
         settings = {
             "standaloneEnabled": "false",
             "reconfigEnabled": str(story.files == "dynamic").lower(),
-            "quorumListenOnAllIPs": str(story.route == "proxy").lower(),
+            "quorumListenOnAllIPs": str(listens_on_all).lower(),
         }
         tls = {
             "sslQuorum": "true",

@@ -26,16 +26,16 @@ REASON = re.compile(r"no leader for \d+ seconds: .*|ERROR .*")
 DRASTIC_ADVICE = re.compile(r"no leader for .*(To continue with it|Choose the right one|without these transactions).*")
 
 
-def tell(story: Story, is_oracle: bool, folder: pathlib.Path) -> Result:
+def tell(story: Story, repeats: Result | None, folder: pathlib.Path) -> Result:
     folder.mkdir(parents=True)
-    return Telling(story, is_oracle, folder).tell()
+    return Telling(story, repeats, folder).tell()
 
 
-def tell_apart(story: Story, is_oracle: bool) -> Result:
+def tell_apart(story: Story, repeats: Result | None) -> Result:
     """Each telling needs a process of its own, for its namespaces."""
-    folder = FOLDER / str(story) / ("apache" if is_oracle else "zebu")
+    folder = FOLDER / str(story) / ("apache" if repeats else "zebu")
     with ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as process:
-        return process.submit(tell, story, is_oracle, folder).result()
+        return process.submit(tell, story, repeats, folder).result()
 
 
 def logged(story: Story, pattern: re.Pattern[str]) -> str | None:
@@ -46,7 +46,7 @@ def logged(story: Story, pattern: re.Pattern[str]) -> str | None:
 
 def judge(story: Story) -> tuple[str, str]:
     """The verdict, and what it rests on."""
-    ours = tell_apart(story, is_oracle=False)
+    ours = tell_apart(story, repeats=None)
     if ours.ending == Ending.SERVES:
         advice = logged(story, DRASTIC_ADVICE)
         return ("FAILED", f"wrong advice: {advice}") if advice else ("serves", f"after {ours.seconds:.1f} s")
@@ -55,7 +55,7 @@ def judge(story: Story) -> tuple[str, str]:
     if ours.ending != Ending.REFUSES:
         return "FAILED", facts
 
-    theirs, reason = tell_apart(story, is_oracle=True), logged(story, REASON)
+    theirs, reason = tell_apart(story, repeats=ours), logged(story, REASON)
     facts += f"; Apache {theirs.ending} ({theirs.details}). The log: {reason or 'no reason'}"
     owes_reason = "(zebu)" in ours.details and not reason
     is_worse = theirs.ending in (Ending.SERVES, Ending.DAMAGES) or theirs.checks > ours.checks

@@ -2,6 +2,7 @@
 
 import dataclasses
 import enum
+import itertools
 import os
 import pathlib
 import random
@@ -39,6 +40,8 @@ class Result:
     checks: int = 0
     # From the event until all servers have taken a write.
     seconds: float = 0
+    # The servers that were chosen for a fault, in order.
+    victims: tuple[int, ...] = ()
 
 
 class EndedError(Exception):
@@ -46,10 +49,13 @@ class EndedError(Exception):
 
 
 class Telling:
-    def __init__(self, story: Story, is_oracle: bool, folder: pathlib.Path) -> None:
+    def __init__(self, story: Story, repeats: Result | None, folder: pathlib.Path) -> None:
+        """`repeats` is Zebu's result if this is the same story with Apache's servers."""
         self.story, self.folder, self.chance = story, folder, random.Random(str(story))
         self.step, self.writer = "first start", Writer()
         self.checks = 0
+        self.victims: list[int] = []
+        self.given_victims = iter(repeats.victims if repeats else ())
         self.patience = 90 if "slow" in str(story) else 40
 
         voters = int(story.voters)
@@ -58,7 +64,7 @@ class Telling:
         ids = sorted({*self.first.ids, *self.final.ids})
 
         self.network, authority = Network(story, ids, folder), Authority(folder)
-        programs = self._programs(ids, is_oracle)
+        programs = self._programs(ids, is_oracle=repeats is not None)
         self.servers = {one: Member(one, programs[one], self.network, authority) for one in ids}
 
     def _list_of(self, voters: int) -> MemberList:
@@ -91,7 +97,7 @@ class Telling:
             self._require_service()
             seconds = time.monotonic() - began
         except EndedError as ended:
-            return dataclasses.replace(ended.args[0], checks=self.checks)
+            return dataclasses.replace(ended.args[0], checks=self.checks, victims=tuple(self.victims))
         finally:
             self.writer.ended.set()
             self._kill(list(self.servers))
@@ -137,9 +143,10 @@ class Telling:
             self.servers[one].set_sync_time(SLOW_SYNC)
 
     def _empty_disk(self) -> None:
-        server = self._learner()
+        server = self._victim(self._learner())
         server.kill()
         shutil.rmtree(server.folder / "version-2")
+        server.has_data = False
         server.start()
 
     def _restart_in_turn(self, members: MemberList) -> None:
@@ -198,12 +205,12 @@ class Telling:
     def _cause_event(self) -> None:
         match self.story.event:
             case "leader-killed":
-                leader = self._leader()
+                leader = self._victim(self._leader())
                 leader.kill()
                 if not self._has_quorum():
                     leader.start()
             case "far-behind":
-                learner = self._learner()
+                learner = self._victim(self._learner())
                 learner.kill()
                 if self._has_quorum():
                     self._require_write(self._running()[0], FAR)
@@ -217,15 +224,18 @@ class Telling:
         for one in ids:
             self.servers[one].configure(members)
 
-        # Java starts slowly. Otherwise Zebu's servers would always elect before Apache's can take part.
-        apache = [self.servers[one] for one in ids if self.servers[one].program != "zebu"]
-        for server in apache:
-            server.start()
-        self._wait("the start of Java", lambda: all(server.takes_votes() or server.mode() for server in apache))
+        # As the manual says: a quorum of empty servers that hears nobody with data takes that for a first start.
+        # And Java starts slowly. Otherwise Zebu's servers would always elect before Apache's can take part.
+        def turn(server: Member) -> tuple[bool, bool]:
+            return not server.has_data, server.program == "zebu"
 
-        for one in ids:
-            if self.servers[one].program == "zebu":
-                self.servers[one].start()
+        for _, servers in itertools.groupby(sorted((self.servers[one] for one in ids), key=turn), turn):
+            self._start_together(list(servers))
+
+    def _start_together(self, servers: list[Member]) -> None:
+        for server in servers:
+            server.start()
+        self._wait("the start", lambda: all(server.takes_votes() or server.mode() for server in servers))
 
     def _kill(self, ids: list[int]) -> None:
         for one in ids:
@@ -240,6 +250,11 @@ class Telling:
 
     def _has_quorum(self) -> bool:
         return self.final.is_quorum([server.id for server in self._running()])
+
+    def _victim(self, chosen: Member) -> Member:
+        """Apache may have another leader. It must lose the same server, or it may have a quorum where Zebu had none."""
+        self.victims.append(next(self.given_victims, chosen.id))
+        return self.servers[self.victims[-1]]
 
     def _leader(self) -> Member:
         servers = [*self._running(), *self.servers.values()]
@@ -265,6 +280,7 @@ class Telling:
             return missing is not None
 
         self._wait(f"server {server.id} ({server.program})", has_all)
+        server.has_data = True
 
     def _require_service(self) -> None:
         """Each running member takes a write, and has all that were acknowledged. A loss outweighs a refusal."""
