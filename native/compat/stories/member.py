@@ -3,6 +3,8 @@
 import dataclasses
 import os
 import pathlib
+import re
+import time
 
 import hosts
 import programs
@@ -20,6 +22,8 @@ SETTINGS = {
     "admin.enableServer": "false",
     "skipACL": "yes",
 }
+# The seconds after which a server has been noticed by the others, even if Java starts on a busy machine.
+START_TIME = 20
 PRELOAD = pathlib.Path(os.environ["ZEBU_TEST_DIR"]) / "preload.so"
 
 
@@ -64,6 +68,8 @@ class Member(Server):
         self.host, self.client_port = network.addresses(server_id)[0], CLIENT_PORT
         # Whether it has taken a write since its disk was empty.
         self.has_data = False
+        self.members: MemberList | None = None
+        self._started_at = 0.0
 
         self.folder.mkdir()
         (self.folder / "myid").write_text(f"{server_id}\n")
@@ -86,14 +92,27 @@ class Member(Server):
         class_path = os.environ["APACHE_3_9_CLASS_PATH" if self.program == "3.9" else "APACHE_CLASS_PATH"]
         return [*programs.apache(class_path, "-Dzookeeper.jmx.log4j.disable=true"), str(self.config)]
 
+    def start(self) -> None:
+        self._started_at = time.monotonic()
+        super().start()
+
+    def is_settled(self) -> bool:
+        return self.alive() and time.monotonic() - self._started_at > START_TIME
+
+    def warnings(self) -> list[str]:
+        """What it has logged about its lack of a leader."""
+        return re.findall(r"no leader for \d+ seconds: (.*)\n", self.log.read_text(errors="replace"))
+
     def takes_votes(self) -> bool:
         return bool(hosts.run(*hosts.inside(self.id), "ss", "-Hlt", f"sport = {ELECTION_PORT}"))
 
     def set_sync_time(self, seconds: float) -> None:
+        self.has_slow_disk = seconds > 0
         programs.set_sync_time(self.folder, int(seconds * 1e6))
 
     def configure(self, members: MemberList | None, **settings: object) -> None:
         """Generates its configuration, as a container does. Without members it is a standalone server."""
+        self.members = members
         for old in self.folder.glob("zoo.cfg*"):
             old.unlink()
 

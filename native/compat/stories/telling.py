@@ -12,6 +12,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
+from advice import mistake
 from certificates import Authority
 from choices import Story
 from member import Member, MemberList
@@ -30,6 +31,7 @@ class Ending(enum.StrEnum):
     REFUSES = "does not serve"
     LOSES = "loses writes"
     DAMAGES = "leaves damaged files"
+    MISLEADS = "logs a wrong reason"
 
 
 @dataclasses.dataclass
@@ -273,23 +275,40 @@ class Telling:
         return value
 
     def _require_write(self, server: Member, count: int = 1) -> None:
+        checked = len(server.warnings())
+
         def has_all() -> bool:
+            nonlocal checked
+            for warning in server.warnings()[checked:]:
+                self._require_truth(warning, server)
+                checked += 1
+
             missing = self.writer.missing_at(server, count)
             if missing:
                 raise EndedError(Result(Ending.LOSES, f"{self.step}, server {server.id} lacks {len(missing)}"))
             return missing is not None
 
-        self._wait(f"server {server.id} ({server.program})", has_all)
+        try:
+            self._wait(f"server {server.id} ({server.program})", has_all)
+        except EndedError:
+            # The server stands by its last warning, and by now no other one is still starting.
+            for warning in server.warnings()[-1:]:
+                self._require_truth(warning, server)
+            raise
         server.has_data = True
 
+    def _require_truth(self, warning: str, server: Member) -> None:
+        if wrong := mistake(warning, server, self.servers):
+            raise EndedError(Result(Ending.MISLEADS, f'{self.step}, server {server.id}: "{warning}", but {wrong}'))
+
     def _require_service(self) -> None:
-        """Each running member takes a write, and has all that were acknowledged. A loss outweighs a refusal."""
+        """Each running member takes a write, and has all that were acknowledged. A refusal is the mildest end."""
         with ThreadPoolExecutor(len(self.servers)) as pool:
             checks = [pool.submit(self._require_write, server) for server in self._running()]
 
         errors = [error for check in checks if (error := check.exception())]
         if errors:
-            raise min(errors, key=lambda error: isinstance(error, EndedError) and error.args[0].ending != Ending.LOSES)
+            raise min(errors, key=lambda one: isinstance(one, EndedError) and one.args[0].ending == Ending.REFUSES)
         self.checks += 1
 
     def _damage(self) -> Result | None:
