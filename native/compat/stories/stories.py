@@ -62,8 +62,12 @@ def judge(story: Story) -> tuple[str, str]:
     return "FAILED" if is_worse or owes_reason else "refuses", facts
 
 
-def run_story(story: Story) -> str:
+def run_story(story: Story, compares: bool) -> str:
     verdict, facts = judge(story)
+    if verdict == "serves" and compares:
+        theirs = tell_apart(story, repeats=Result(Ending.SERVES, facts))
+        facts += f"; Apache {theirs.ending}" + (f" after {theirs.seconds:.1f} s" if theirs.seconds else "")
+
     print(f"{verdict} {story}: {facts}", flush=True)
     if verdict == "serves":
         shutil.rmtree(FOLDER / str(story))
@@ -76,11 +80,13 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--count", type=int, default=200, help="the least number of stories")
     parser.add_argument("--jobs", type=int, default=8, help="the number of stories that run at the same time")
+    parser.add_argument("--compare", action="store_true", help="also measure Apache's time where Zebu serves")
     options = parser.parse_args()
 
     build_preload()
+    stories = options.only or draw(options.seed, options.count)
     with ThreadPoolExecutor(options.jobs) as pool:
-        verdicts = collections.Counter(pool.map(run_story, options.only or draw(options.seed, options.count)))
+        verdicts = collections.Counter(pool.map(lambda story: run_story(story, options.compare), stories))
 
     print(f"\nZebu refuses in {verdicts['refuses']} stories in which Apache loses writes or doesn't serve either.")
     print(f"{verdicts.total() - verdicts['FAILED']} passed, {verdicts['FAILED']} failed")
