@@ -1,6 +1,6 @@
 """Both kinds of server agree on a znode whose counters pass their limit, whichever leads."""
 
-from mixed import PATIENCE, Mixed, MixedTest, kind_of
+from mixed import PATIENCE, Mixed, MixedTest, become, kind_of, wait_for, zebu
 from test_counters import LIMIT, snapshot, znode
 
 
@@ -35,3 +35,27 @@ class CounterLimits(MixedTest):
 
     def test_with_apache_as_the_leader(self):
         self.assertEqual(self.pass_the_limits("apache", "zebu")[0], -LIMIT - 1)
+
+    def test_zebu_continues_a_log_that_apache_wrote_past_32_bits(self):
+        ensemble = self.ensemble = Mixed(self._testMethodName, ("apache",))
+        self.addCleanup(ensemble.close)
+        (server,) = ensemble.servers.values()
+        built_in = map(znode, ("/zookeeper", "/zookeeper/config", "/zookeeper/quota"))
+        (server.folder / "version-2").mkdir()
+        (server.folder / "version-2/snapshot.fffffff0").write_bytes(snapshot(*built_in))
+
+        server.start()
+        wait_for("Apache serves alone", lambda: server.mode() == "standalone")
+        client = ensemble.client(server)
+        zxids = {f"/n{number}": client.create(f"/n{number}", include_data=True)[1].czxid for number in range(30)}
+        self.assertLess({0xFFFF_FFFF, 0x1_0000_0000, 0x1_0000_0001}, set(zxids.values()))
+        client.stop()
+        server.kill()
+
+        become(server, "zebu")
+        zebu("data", "verify", server.folder)
+        server.start()
+        wait_for("Zebu serves", server.mode)
+        client = ensemble.client(server)
+        self.assertEqual({path: client.exists(path).czxid for path in zxids}, zxids)
+        self.assertGreater(client.create("/later", include_data=True)[1].czxid, max(zxids.values()))
