@@ -67,7 +67,9 @@ class Telling:
 
         self.network, authority = Network(story, ids, folder), Authority(folder)
         programs = self._programs(ids, is_oracle=repeats is not None)
-        self.servers = {one: Member(one, programs[one], self.network, authority) for one in ids}
+        self.later_programs = programs if not repeats and self._must_grow_without_apache(programs) else {}
+        first = dict.fromkeys(ids, "zebu") if self.later_programs else programs
+        self.servers = {one: Member(one, first[one], self.network, authority) for one in ids}
 
     def _list_of(self, voters: int) -> MemberList:
         story = self.story
@@ -85,6 +87,20 @@ class Telling:
         if is_oracle:
             return dict.fromkeys(ids, self.story.programs.replace("zebu", "3.8"))
         return {one: self.story.programs if one in mixed else "zebu" for one in ids}
+
+    def _must_grow_without_apache(self, programs: dict[int, str]) -> bool:
+        """Whether the manual forbids this mix while one server gets new voters that are a quorum without it.
+
+        Apache's empty servers found a new ensemble unless they hear the old server within 200 ms. And if Apache's
+        server was the only voter but not standalone, the others can't tell that from the loss of their own disks.
+        """
+        story, new = self.story, self.final.voters[1:]
+        by_files = story.state == "grown-by-files" or (story.state == "old-file" and story.files == "static")
+        was_only_voter = by_files and self.first.voters == [1]
+
+        if self.final.is_quorum([one for one in new if programs[one] != "zebu"]):
+            return was_only_voter or story.state == "ran-alone"
+        return was_only_voter and programs[1] != "zebu" and self.final.is_quorum(new)
 
     def tell(self) -> Result:
         try:
@@ -112,6 +128,16 @@ class Telling:
         self._use(self.first.ids)
         self._require_service()
         self.writer.start()
+        if self.story.state == "ran-alone":
+            self._switch_programs()
+
+    def _switch_programs(self) -> None:
+        for one, program in self.later_programs.items():
+            if program != self.servers[one].program:
+                self._require_service()
+                self._kill([one])
+                self.servers[one].program = program
+                self._start([one], self.final)
 
     def _run_alone(self) -> None:
         """A package has started each server before it was configured, one of them twice. Only server 1 had clients."""
@@ -167,6 +193,7 @@ class Telling:
         else:
             self._kill(self.first.ids)
             self._start(self.final.ids, self.final)
+            self._switch_programs()
 
     def _reconfigure(self) -> None:
         for one in [one for one in self.final.ids if one not in self.first.ids]:
