@@ -21,17 +21,3 @@ fn every_failure_mode_happens_and_repeats_exactly() {
         assert!(struck.is_some(), "{mode} does not happen");
     }
 }
-
-/// Seeds of correct runs in which a check was too strict.
-#[test]
-fn seeds_that_found_errors_in_the_checks_stay_correct() {
-    let failures = FailureMode::ALL.iter().copied().collect::<FailureModes>();
-    let usual = SweepOptions::default();
-    for (seed, options, what) in [
-        (8354, SweepOptions { reconfig: true, ..usual }, "a disk is still busy when the sizes of the logs are checked"),
-        (15_221, usual, "a leader with a hung disk remains, and its slow links make all sessions expire"),
-    ] {
-        let sweep = Sweep { options, failures };
-        assert_eq!(sweep.run(seed).violation, None, "seed {seed}: {what}");
-    }
-}

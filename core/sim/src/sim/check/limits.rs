@@ -165,3 +165,31 @@ impl World {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sim::WorldSpec;
+    use crate::sim::command::{ClientId, Command};
+    use core::time::Duration;
+    use zebu_protocol::id::ServerId;
+
+    #[test]
+    fn transactions_that_wait_for_a_busy_disk_do_not_exceed_the_limit() {
+        let mut world = World::new(WorldSpec { servers: 3, commit_log_count: 2, ..WorldSpec::default() });
+        let client = ClientId(0);
+        world.command(&Command::Connect { client, server: ServerId(3) }).unwrap();
+        world.run_until(world.now() + Duration::from_secs(3));
+
+        world.command(&Command::DiskDelay { server: ServerId(1), millis: 2000 }).unwrap();
+        for _ in 0..2 * ON_THE_WAY {
+            world.command(&Command::Ask { client, line: "create -s /n".into(), via: None }).unwrap();
+        }
+        world.run_until(world.now() + Duration::from_secs(1));
+
+        let busy = world.processes.running_server(ServerId(1)).unwrap();
+        assert!(busy.peer().state().history.entries().count() >= 2 * ON_THE_WAY);
+        world.check_log_sizes();
+        assert_eq!(world.checks().first(), None);
+    }
+}

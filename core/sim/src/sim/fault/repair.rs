@@ -38,9 +38,8 @@ impl World {
         }
     }
 
-    /// Repairs these servers and the links between them. Each of the others stays as it is, or fails partly: the
-    /// repaired servers still hear it, or it hears them.
-    pub(in crate::sim) fn mend_only(&mut self, quorum: &BTreeSet<ServerId>, rng: &mut Rng) {
+    /// Repairs the links between these servers, and ends the delays on all their links.
+    fn mend_links_of(&mut self, quorum: &BTreeSet<ServerId>) {
         let all: Vec<ServerId> = self.server_ids().collect();
         for (from, to) in all.iter().flat_map(|from| all.iter().map(|to| (*from, *to))).filter(|(from, to)| from != to)
         {
@@ -54,7 +53,14 @@ impl World {
                 let _ = self.command(&Command::Delay { from, to, millis: 0 });
             }
         }
+    }
+
+    /// Repairs these servers and the links between them. Each of the others stays as it is, or fails partly: the
+    /// repaired servers still hear it, or it hears them.
+    pub(in crate::sim) fn mend_only(&mut self, quorum: &BTreeSet<ServerId>, rng: &mut Rng) {
+        self.mend_links_of(quorum);
         quorum.iter().for_each(|server| self.mend_server(*server));
+
         let others: Vec<ServerId> = self.server_ids().filter(|server| !quorum.contains(server)).collect();
         for server in others {
             match rng.below(5) {
@@ -73,5 +79,38 @@ impl World {
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sim::WorldSpec;
+    use core::time::Duration;
+
+    /// Whether a new client with a short session gets its write confirmed.
+    fn confirms_a_write(mut world: World) -> bool {
+        let client = ClientId(0);
+        world.command(&Command::Connect { client, server: ServerId(1) }).unwrap();
+        world.command(&Command::Ask { client, line: "create /x".into(), via: None }).unwrap();
+        world.run_until(world.now() + Duration::from_secs(2));
+        world.last_answer(client) == Some(true)
+    }
+
+    #[test]
+    fn a_repaired_quorum_has_quick_links_to_a_leader_that_remains_with_a_hung_disk() {
+        let mut world = World::new(WorldSpec { servers: 3, session_ms: 1000, ..WorldSpec::default() });
+        world.run_until(world.now() + Duration::from_secs(3));
+        let (leader, quorum) = (ServerId(3), BTreeSet::from([ServerId(1), ServerId(2)]));
+
+        world.hang_disk(leader, true);
+        for to in quorum.iter().copied() {
+            world.command(&Command::Delay { from: leader, to, millis: 800 }).unwrap();
+        }
+        assert!(!confirms_a_write(world.clone()), "the links are too slow for this session");
+
+        world.mend_links_of(&quorum);
+        assert_eq!(world.leader(), Some(leader));
+        assert!(confirms_a_write(world));
     }
 }
