@@ -2,7 +2,7 @@
 
 import shutil
 
-from mixed import MixedTest, become
+from mixed import MixedTest, become, zebu
 
 
 class ForeignData(MixedTest):
@@ -29,3 +29,21 @@ class ForeignData(MixedTest):
             server.start()
             self.assertCountEqual(ensemble.client(server).get_children("/"), ["live", "zookeeper"])
         self.assertEqual(ensemble[3].mode(), "")
+
+    def test_a_former_standalone_server_does_not_follow_another_leader_of_its_epoch(self):
+        alone = self.of("zebu")
+        alone.client(alone[1]).create("/old")
+        alone[1].stop()
+
+        ensemble = self.of("zebu", "apache", "apache")
+        ensemble[1].stop()
+        for number in range(10):
+            ensemble.client(ensemble[2]).create(f"/new{number}")
+        shutil.rmtree(ensemble[1].folder / "version-2")
+        shutil.copytree(alone[1].folder / "version-2", ensemble[1].folder / "version-2")
+
+        ensemble[1].start()
+        ensemble[1].wait_for_log("another ensemble")
+        self.assertEqual(ensemble[1].mode(), "")
+        ensemble[1].stop()
+        zebu("data", "verify", ensemble[1].folder)

@@ -46,6 +46,11 @@ impl Learner {
             return Ok(());
         }
 
+        // An epoch has one leader. Apache's server sends no lineage that would have shown its other history.
+        if state.has_written_alone_in(epoch) {
+            self.keep_commits(state, Zxid::ZERO)?;
+        }
+
         state.record_company();
         if epoch <= state.accepted {
             return self.repeat_promise(state, conn, epoch, cx);
