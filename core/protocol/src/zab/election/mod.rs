@@ -41,6 +41,26 @@
 //!
 //! The files named `earlier.rs` have the rules that only old links and recordings use.
 //!
+//! # A test that fails without each rule
+//!
+//! | | Test |
+//! |---|---|
+//! | 9 | `a_relayed_vote_elects_nobody_until_its_candidate_is_heard` |
+//! | 10 | `a_deaf_leader_is_not_elected_again` |
+//! | 11 | `a_leader_that_nobody_reaches_is_not_elected_again_at_once` |
+//! | 12 | `a_failure_at_any_event_of_an_election_of_three_never_costs_init_limit` |
+//! | 13 | `an_election_ends_when_no_better_vote_can_come` |
+//! | 14 | `a_repeated_vote_does_not_prolong_the_final_wait` |
+//! | 15 | `a_candidate_that_withdraws_is_not_elected` |
+//! | 16 | `a_candidate_that_a_voter_does_not_list_withdraws_in_a_new_round` |
+//! | 17 | `a_member_that_has_promised_a_later_epoch_than_the_leaders_joins` |
+//! | 18 | `an_empty_server_votes_until_it_learns_of_a_history` |
+//! | 19 | `leaders_known_only_from_old_notifications_are_not_followed` |
+//! | 20 | `a_server_of_another_ensemble_stays_out_through_elections_until_it_is_emptied` |
+//! | 21 | `one_server_leads_the_empty_ones_by_which_it_grows` |
+//! | 22 | `three_of_five_do_not_elect_beside_two_of_three` |
+//! | 23 | `a_future_member_gets_the_vote_of_a_server_that_lacks_the_change` |
+//!
 //! # Why this is safe
 //!
 //! A committed transaction is on the disks of a quorum, and any two quorums share a server. That server votes for no

@@ -389,3 +389,16 @@ fn after_a_reset_of_the_data_zxids_are_above_the_version_in_the_files() {
     one.peer.state.members.committed = ensemble().with_version(z(7, 5).0);
     assert_eq!(one.lead(), Epoch(8));
 }
+
+#[test]
+fn a_leader_that_is_silent_while_it_encodes_its_state_gets_longer_the_second_time() {
+    let mut one = TestPeer::start(ME, Zxid::ZERO, &[z(1, 1)]);
+    for (attempt, leader) in [(1, None), (2, Some(ServerId(3)))] {
+        one.follow(attempt, 2 + attempt.cast_signed());
+        let end = one.now + one.peer.state.config.sync_time();
+        while one.now < end {
+            one.wait(Duration::from_millis(100));
+        }
+        assert_eq!(one.peer.leader(), leader, "attempt {attempt}");
+    }
+}

@@ -150,3 +150,44 @@ fn a_voter_that_still_observes_does_not_keep_the_leader() {
     one.wait(Duration::from_secs(1));
     assert_eq!(one.peer.server_state(), Looking);
 }
+
+#[test]
+fn a_quorum_of_old_copies_does_not_elect_while_a_voter_has_later_commits() {
+    for (third, leader) in [(OWN, Some(ServerId(ME))), ("log=100000009,100000009 current=1 epoch=1,a,0,0", None)] {
+        let mut one = with_data(ME, 3);
+        one.hear(3, told(Following, 1, third, 3));
+        one.hear(1, told(Looking, ME, OWN, 3));
+        one.wait(Duration::from_millis(200));
+        assert_eq!(one.peer.leader(), leader);
+    }
+}
+
+#[test]
+fn three_of_five_do_not_commit_beside_two_of_three() {
+    let mut one = with_data(5, 5);
+    one.hear(3, told(Looking, 5, OWN, 5));
+    one.hear(4, told(Looking, 5, OWN, 5));
+    one.wait(Duration::from_millis(200));
+    for server in [3, 4] {
+        one.step(Input::Accepted { conn: ConnId(server) });
+        one.packet(server, PeerMsg::FollowerInfo { accepted: Epoch(1), info: info(server.cast_signed()) });
+    }
+    let both_send = |one: &mut TestPeer, msg: PeerMsg| [3, 4].map(|conn| one.packet(conn, msg.clone()));
+    both_send(&mut one, PeerMsg::AckEpoch { last: z(1, 2), current: Some(Epoch(1)) });
+    both_send(&mut one, PeerMsg::Ack { zxid: z(2, 0) });
+
+    let (first, second) = (one.propose(), one.propose());
+    both_send(&mut one, PeerMsg::Ack { zxid: first });
+    one.hear(1, told(Following, 2, OWN, 3));
+    one.hear(2, told(Leading, 2, OWN, 3));
+    both_send(&mut one, PeerMsg::Ack { zxid: second });
+    assert_eq!(one.peer.state.history.committed(), first);
+}
+
+#[test]
+fn a_candidate_that_a_voter_does_not_list_withdraws_in_a_new_round() {
+    let mut one = with_data(4, 4);
+    one.hear(1, told(Looking, 1, OWN, 3));
+    one.hear(1, Notification { round: 2, ..told(Looking, 1, OWN, 3) });
+    assert_eq!(one.peer.vote().leader, ServerId(1));
+}
