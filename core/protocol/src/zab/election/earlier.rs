@@ -1,18 +1,28 @@
 //! Rules of [earlier editions](crate::edition), which contacts have replaced. Only old runs and recordings use them.
 
-use super::{Ballot, Voting};
+use super::{Ballot, Election, Voting};
 use crate::collections::BTreeSet;
 use crate::disk_integrity::DiskIntegrity;
 use crate::id::ServerId;
 use crate::protocol_event::{ProtocolEvent, VoteCriterion};
+use crate::time::Instant;
 use crate::wire::notification::{ServerState, Vote};
-use crate::zab::{Peer, PeerState, StepContext};
+use crate::zab::{Peer, PeerState, Role, StepContext};
 use core::time::Duration;
 
 /// After this many elections in a row without success, servers waited for different times before the next one.
 const MAX_FAILED_ELECTIONS: u32 = 3;
 
 impl Peer {
+    /// Counts again at the end of the final wait, and returns whether the quorum is gone. Today, all news is counted at once.
+    pub(super) fn cancel_final_wait_as_earlier(&mut self, now: Instant) -> bool {
+        if self.state.edition.has_contacts() || !self.state.knows_peers() || self.quorum_for_proposal(now).is_some() {
+            return false;
+        }
+        let Role::Looking(Election::Voting(voting)) = &mut self.role else { return false };
+        voting.finalize_at.take_if(|at| *at <= now).is_some()
+    }
+
     /// Changes the vote before it is repeated, if that may end a stall.
     pub(super) fn repeat_vote_as_earlier(&mut self, cx: &mut StepContext<'_>) {
         let has_changed = self.stop_avoiding_needed_leader(cx) || self.leave_hopeless_candidate(cx);

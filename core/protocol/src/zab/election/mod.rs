@@ -28,7 +28,7 @@
 //! | 11 | Prefer other candidates to one whose quorum port has failed. | Votes may pass where that port is closed. | `../unreachable.rs` |
 //! | 12 | Until you are in sync, leave a leader or voters that are silent or have changed their mind, and withdraw your vote if your disk hangs. A discovery gets `syncLimit`, and twice as long each time that disks were too slow. A silent leader gets `initLimit` at its second attempt. | `initLimit` is for moving data. | `../patience.rs`, `../split_election.rs`, `contact.rs`, `../leader/establish.rs` |
 //! | 13 | End the final wait when all voters agree or are known to be stopped. Keep dialling a leader that still waits. | No better vote can come. | `votes.rs`, `../learner/` |
-//! | 14 | A repeated vote doesn't prolong the final wait. Count again at its end. Tell an observer each vote once. | Neither would end beside a server that keeps asking. | `votes.rs`, `admission.rs` |
+//! | 14 | A repeated vote doesn't prolong the final wait. Tell an observer each vote once. | Neither would end beside a server that keeps asking. | `votes.rs`, `admission.rs` |
 //! | 15 | Begin a new round if your candidate withdraws. Without a candidate, join a lower round. | That round can't succeed. | `admission.rs` |
 //! | 16 | Begin a new round if your own vote changes. | Others may have adopted the old one. | this one |
 //! | 17 | As a leader, stand down for a later promise or a longer log. | That server could never follow. | `../leader/` |
@@ -424,6 +424,9 @@ impl Peer {
         self.state.forget_silent_voters(cx.now.mono);
         self.restart_outdated_election(cx);
         self.review_election(cx);
+        if self.cancel_final_wait_as_earlier(cx.now.mono) {
+            return;
+        }
 
         let Role::Looking(Election::Voting(voting)) = &mut self.role else { return };
         let now = cx.now.mono;

@@ -189,12 +189,6 @@ impl Peer {
         let vote = voting.proposal;
         let like = Ballot::looking(vote, self.round);
         let voters = Voting::supporters(&voting.ballots, &like);
-        if self.state.knows_peers() && !self.state.elects(&vote, &voters) {
-            // A notification during the final wait has shown another member list or later commits.
-            voting.finalize_at = None;
-            return;
-        }
-
         let runner_up = voting.runner_up.filter(|r| r.leader != vote.leader);
         if !self.is_confirmed(vote.leader, Some(&voters), cx) {
             self.wait_for_answers(cx);
