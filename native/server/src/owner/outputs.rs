@@ -44,8 +44,8 @@ pub type OnMembers = dyn Fn(&BTreeMap<ServerId, ServerLine>) + Send + Sync;
 impl Outputs {
     /// Passes new members to all parts that need them, also if they are only proposed.
     pub(crate) fn members_changed(&self, members: &Membership) {
-        let servers = self.update_transports(members);
         *self.context.members.lock() = members.clone();
+        let servers = self.update_transports(members);
         (self.on_members)(&servers);
     }
 

@@ -10,6 +10,7 @@ use crate::peers::peer_security::PeerSecurity;
 use crate::peers::quorum::Quorum;
 use crate::ports::client_port::listener::ClientListener;
 use crate::ports::client_port::port::{ClientPort, ListenerMode};
+use crate::store::hosts_file;
 use crate::tls::{PortTls, Tls};
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
@@ -26,6 +27,8 @@ pub async fn open_peer_ports(
 ) -> Result<Option<(Quorum<OwnerRequest>, Election)>, ServeError> {
     let cfg = &context.cfg;
     let Some(own) = cfg.own_line().filter(|_| !cfg.standalone) else { return Ok(None) };
+    hosts_file::recall(&cfg.data_dir);
+
     let security = Arc::new(PeerSecurity::new(cfg, context.tls.quorum.clone()));
     let quorum =
         Quorum::start(cfg, own, security.clone(), context.owner.clone(), context.disk.clone(), owner_runtime.clone())

@@ -1,6 +1,8 @@
 //! The work that a server repeats at intervals.
 
+use crate::config_file::reachable_lines;
 use crate::context::ServerContext;
+use crate::store::hosts_file;
 use crate::store::purge::Autopurge;
 use crate::support::files::FileError;
 use crate::support::memory_limit::return_free_memory;
@@ -91,4 +93,15 @@ pub async fn store_journal(context: Arc<ServerContext>) -> Result<(), FileError>
         tokio::task::spawn_blocking(move || context.journal_file.write(|| context.incidents.lock().journal().clone()));
     // A panic there has already been logged.
     writing.await.unwrap_or(Ok(()))
+}
+
+/// Stores the addresses of the members.
+pub(super) async fn store_hosts(context: Arc<ServerContext>) {
+    let hosts = || {
+        let lines = reachable_lines(&context.members.lock(), &context.cfg.servers);
+        lines.into_values().map(|line| line.host).collect()
+    };
+    if !context.cfg.standalone {
+        hosts_file::keep_up_to_date(context.cfg.data_dir.clone(), hosts).await;
+    }
 }

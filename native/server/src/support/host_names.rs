@@ -4,9 +4,9 @@ use dns_lookup::{AddrInfoHints, LookupErrorKind, SockType, getaddrinfo};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout_at};
 
 /// How long a lookup may take before the last answer is used instead. It goes on, for the next connection.
@@ -17,6 +17,9 @@ const MAX_NAMES: usize = 1024;
 
 /// The names that this process has looked up.
 pub(crate) static HOST_NAMES: HostNames = HostNames::new(ask_system);
+
+/// Signals the end of a lookup.
+pub(crate) static ANSWERED: Notify = Notify::const_new();
 
 /// `NotFound` is an answer: the name doesn't exist. Any other error is the lack of one.
 type Resolver = fn(&str) -> io::Result<Vec<SocketAddr>>;
@@ -30,6 +33,8 @@ pub(crate) struct HostNames {
 struct Name {
     /// The last answer.
     addresses: Vec<SocketAddr>,
+    /// The last answer before this process started. Machines often move then, so it only counts once a lookup has failed.
+    earlier: Vec<SocketAddr>,
     last_error: Option<String>,
     /// When the lookup began that is under way.
     asked_at: Option<Instant>,
@@ -67,9 +72,22 @@ impl HostNames {
         }
     }
 
+    /// Adds an address that an earlier process has found.
+    pub(crate) fn recall(&self, host: &str, ip: IpAddr) {
+        self.names.lock().entry(host.into()).or_default().send_modify(|name| name.earlier.push(SocketAddr::new(ip, 0)));
+    }
+
+    /// The addresses of a host that a later process should recall.
+    pub(crate) fn last_known(&self, host: &str) -> Vec<IpAddr> {
+        let names = self.names.lock();
+        let Some(name) = names.get(host).map(watch::Sender::borrow) else { return Vec::new() };
+        let known = if name.addresses.is_empty() { &name.earlier } else { &name.addresses };
+        known.iter().map(SocketAddr::ip).collect()
+    }
+
     /// The names whose last answer had this address.
     #[cfg(feature = "tls")]
-    pub(crate) fn names_of(&self, ip: std::net::IpAddr) -> Vec<String> {
+    pub(crate) fn names_of(&self, ip: IpAddr) -> Vec<String> {
         let has_it = |name: &watch::Sender<Name>| name.borrow().addresses.iter().any(|address| address.ip() == ip);
         self.names.lock().iter().filter(|(_, name)| has_it(name)).map(|(host, _)| host.clone()).collect()
     }
@@ -92,6 +110,7 @@ impl HostNames {
         let thread = std::thread::Builder::new().name("zebu-lookup".into()).spawn(move || {
             let answer = resolver(&host);
             answered.send_modify(|name| name.record(answer));
+            ANSWERED.notify_waiters();
         });
         thread.inspect_err(|_| name.send_modify(|name| name.asked_at = None))?;
         Ok((name, asked_at))
@@ -101,12 +120,16 @@ impl HostNames {
 impl Name {
     fn record(&mut self, answer: io::Result<Vec<SocketAddr>>) {
         self.asked_at = None;
+        let earlier = std::mem::take(&mut self.earlier);
+
         match answer {
             Ok(addresses) => self.addresses = addresses,
             Err(error) => {
                 // The address of a removed name may go to a server of another ensemble.
                 if error.kind() == io::ErrorKind::NotFound {
                     self.addresses.clear();
+                } else if self.addresses.is_empty() {
+                    self.addresses = earlier;
                 }
                 self.last_error = Some(error.to_string());
             }
@@ -129,6 +152,20 @@ fn ask_system(host: &str) -> io::Result<Vec<SocketAddr>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_address_from_before_the_start_counts_only_if_the_name_server_fails() {
+        let [old, new]: [SocketAddr; 2] = [1, 2].map(|last| ([127, 0, 0, last], 0).into());
+        for (answer, expected) in [
+            (Ok(vec![new]), vec![new]),
+            (Err(io::ErrorKind::NotFound.into()), vec![]),
+            (Err(io::Error::other("no name server")), vec![old]),
+        ] {
+            let mut name = Name { earlier: vec![old], ..Name::default() };
+            name.record(answer);
+            assert_eq!(name.addresses, expected);
+        }
+    }
 
     #[test]
     fn the_address_of_a_removed_name_is_forgotten() {
