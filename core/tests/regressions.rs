@@ -482,3 +482,10 @@ fn a_server_that_was_joined_within_its_epoch_is_not_the_only_copy() {
     script.press(wipe(2)).start(&[1, 2]).run(20_000).expect(json!({ "not": { "serving": 1 } }));
     script.start(&[3]).write(THREE).play();
 }
+
+#[test]
+fn an_open_proposal_does_not_keep_one_of_two_voters_from_following_the_others_old_file() {
+    let mut script = Script::running(json!({ "reconfig": true }), &[1, 2]);
+    connect(&mut script, 2).stop(&[1]).press(ask("create /x")).run(100);
+    script.start_with(&[1], &[1]).write(&[1, 2]).play();
+}

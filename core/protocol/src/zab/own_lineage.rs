@@ -119,10 +119,15 @@ impl PeerState {
 
     /// This server is established as the leader.
     pub(super) fn record_leadership(&mut self, epoch: Epoch) {
-        let notices_company = self.edition.records_identity() || !self.config.reconfig.is_enabled();
-        if notices_company && self.members.voters().len() == 1 {
+        // With reconfiguration, the versions of the members show whether a former member may go on alone.
+        let is_first_voter = self.edition.records_identity() && !self.was_replicated();
+        if (is_first_voter || !self.config.reconfig.is_enabled()) && self.members.voters().len() == 1 {
             self.change_lineage(|lineage| lineage.led_alone = Some(epoch));
         }
+    }
+
+    fn was_replicated(&self) -> bool {
+        self.lineage.as_ref().is_some_and(|lineage| lineage.identity.was_replicated)
     }
 
     /// Whether this server has transactions, and was the only voter of `epoch`.

@@ -212,11 +212,17 @@ impl PeerState {
         None
     }
 
-    /// The end of this history, if a server with the configuration `text` has gone on without it, and with fewer voters
+    /// The end of this history, if `server` with the configuration `text` has gone on without it, and with fewer voters
     /// from its own files. No quorum of the present members has agreed to that, so the end may be committed.
-    pub(super) fn skipped_by_old_file(&self, text: &str, theirs: &Lineage) -> Option<Zxid> {
+    pub(super) fn skipped_by_old_file(&self, server: ServerId, text: &str, theirs: &Lineage) -> Option<Zxid> {
         let (committed, last) = (&self.members.committed, self.history.last());
         if !self.config.reconfig.is_enabled() || committed.version() == 0 || theirs.end_of(last.epoch()) >= last {
+            return None;
+        }
+
+        let others = committed.voters().filter(|voter| *voter != server).collect();
+        if !committed.has_quorum(&others) && !self.has_open_change() {
+            // Nothing was committed without it.
             return None;
         }
 

@@ -47,7 +47,7 @@ impl PeerState {
         PeerInfo {
             state,
             relation: before.map_or(Relation::Unknown, |before| before.relation),
-            skipped: self.skipped_by_old_file(config, &lineage),
+            skipped: self.skipped_by_old_file(*from, config, &lineage),
             list: self.other_list(config),
             next: open_change_in(config).map(Box::new),
             is_fresh: *is_fresh,
