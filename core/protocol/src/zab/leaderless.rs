@@ -102,12 +102,27 @@ impl Peer {
         let has_lost_data =
             |voter: &ServerId| lineage(voter).is_some_and(|lineage| lineage.current.is_none() && lineage.has_disk_id());
         let (without_data, usable): (Vec<_>, Vec<_>) = heard.into_iter().partition(has_lost_data);
-        let conflict = |one: &ServerId, other: &ServerId| match lineage(one)?.relation_to(lineage(other)?) {
-            Relation::Foreign(conflict) => Some(conflict),
-            Relation::Shared | Relation::Unknown => None,
+        let conflict = |one: &ServerId, other: &ServerId| {
+            // Of its own conflicts, this server knows more than the lineages show.
+            if [*one, *other].contains(&state.config.id) {
+                return state.peers.get(one).or(state.peers.get(other))?.conflict();
+            }
+            match lineage(one)?.relation_to(lineage(other)?) {
+                Relation::Foreign(conflict) => Some(conflict),
+                Relation::Shared | Relation::Unknown => None,
+            }
         };
 
-        let allies = |one| usable.iter().filter(|other| conflict(one, other).is_none()).copied().collect();
+        // A server that is behind may fit two histories. That doesn't make one quorum of them.
+        let allies = |one: &ServerId| {
+            let mut allies = BTreeSet::from([*one]);
+            for other in &usable {
+                if allies.iter().all(|ally| conflict(ally, other).is_none()) {
+                    allies.insert(*other);
+                }
+            }
+            allies
+        };
         if usable.iter().any(|one| state.members.has_quorum(&allies(one))) {
             return None;
         }

@@ -191,3 +191,13 @@ fn a_candidate_that_a_voter_does_not_list_withdraws_in_a_new_round() {
     one.hear(1, Notification { round: 2, ..told(Looking, 1, OWN, 3) });
     assert_eq!(one.peer.vote().leader, ServerId(1));
 }
+
+#[test]
+fn a_voter_with_another_history_is_not_called_unreachable() {
+    let mut one = with_data(1, 5);
+    one.hear(2, told(Looking, 2, "log=200000001,200000001 current=2 epoch=1,a,0,0 epoch=2,b,100000001,1", 5));
+    one.hear(3, told(Looking, 3, "log=100000001,100000001 current=1 epoch=1,a,0,0", 5));
+
+    let why = one.peer.why_no_leader(one.now);
+    assert!(matches!(why, Some(NoLeader::Histories { servers: (ServerId(1), ServerId(2)), .. })), "{why:?}");
+}
