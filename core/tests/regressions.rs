@@ -489,3 +489,13 @@ fn an_open_proposal_does_not_keep_one_of_two_voters_from_following_the_others_ol
     connect(&mut script, 2).stop(&[1]).press(ask("create /x")).run(100);
     script.start_with(&[1], &[1]).write(&[1, 2]).play();
 }
+
+#[test]
+fn files_that_are_generated_after_two_removals_do_not_bring_back_a_removed_server() {
+    let mut script = Script::running(json!({ "reconfig": true }), FIVE);
+    for (voters, removed) in [(FOUR, 5), (THREE, 4)] {
+        script.operate(&[1], json!({ "reconfig": { "voters": voters } }));
+        script.until(json!({ "members": { "at": "1,2,3", "voters": voters } })).stop(&[removed]).write(voters);
+    }
+    script.stop(THREE).start_with(&[1, 2], THREE).write(&[1, 2]).start_with(&[3], THREE).write(THREE).play();
+}

@@ -34,10 +34,15 @@ impl PeerState {
 
         let told = self.members.clone();
         let newest = self.changes_in_history(cx.state_machine).max_by_key(Ensemble::version);
+        let is_generated = has_member_files && told.committed.version() == 0;
+        let repeated = newest.clone().filter(|newest| is_generated && told.committed.is_like(newest));
         self.overruled_members = newest.filter(|newest| has_member_files && !told.announces(newest));
         if self.overruled_members.is_some() {
             self.members.committed = told.committed.clone().with_version(0);
             self.members.proposed.take_if(|proposed| !is_first(proposed));
+        } else if let Some(newest) = repeated {
+            // The operator has written the newest members. Those before them may be gone.
+            self.derive_config(Vec::from([newest]));
         } else {
             self.derive_config(self.changes_in_history(cx.state_machine).collect());
         }
