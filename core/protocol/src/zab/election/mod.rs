@@ -27,7 +27,7 @@
 //! | 10 | After a moment without a result, join a leader that you hear, or vote for the best server that you reach both ways and that a quorum backs. | Relayed votes for one candidate without a quorum would block all others. | `first_hand.rs` |
 //! | 11 | Prefer other candidates to one whose quorum port has failed. | Votes may pass where that port is closed. | `../unreachable.rs` |
 //! | 12 | Until you are in sync, leave a leader or voters that are silent or have changed their mind, and withdraw your vote if your disk hangs. A discovery gets `syncLimit`, and twice as long each time that disks were too slow. A silent leader gets `initLimit` at its second attempt. | `initLimit` is for moving data. | `../patience.rs`, `../split_election.rs`, `contact.rs`, `../leader/establish.rs` |
-//! | 13 | End the final wait when all voters agree or are known to be stopped. Keep dialling a leader that still waits. | No better vote can come. | `votes.rs`, `../learner/` |
+//! | 13 | End the final wait when all voters agree or are known to be stopped, unless Apache's server wins. Keep dialling a leader that still waits. | No better vote can come. | `votes.rs`, `../learner/` |
 //! | 14 | A repeated vote doesn't prolong the final wait. Tell an observer each vote once. | Neither would end beside a server that keeps asking. | `votes.rs`, `admission.rs` |
 //! | 15 | Begin a new round if your candidate withdraws. Without a candidate, join a lower round. | That round can't succeed. | `admission.rs` |
 //! | 16 | Begin a new round if your own vote changes. | Others may have adopted the old one. | this one |

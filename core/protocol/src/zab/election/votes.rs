@@ -165,6 +165,12 @@ impl Peer {
             return;
         }
 
+        // Apache's server waits in any case. Learners that ask it too early make it begin the wait again.
+        let candidate = self.state.peers.get(&voting.proposal.leader);
+        if self.state.edition.has_contacts() && candidate.is_some_and(|info| info.contact.is_none()) {
+            return;
+        }
+
         let agrees = |voter: &ServerId| {
             voting.ballots.get(voter).is_some_and(|b| b.vote == voting.proposal && b.state == ServerState::Looking)
         };

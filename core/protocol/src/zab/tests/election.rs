@@ -61,7 +61,8 @@ fn an_election_waits_while_a_better_vote_can_come() {
     one.hear(3, note(ServerState::Looking, 3, (1, z(1, 7)), 1));
     one.agrees(1);
     assert_eq!(one.peer.vote().leader, ServerId(3));
-    assert!(one.is_over(), "all three agree on the one that came back");
+    assert!(!one.is_over(), "it sends no contact, so it waits like Apache's server");
+    one.wait(Duration::from_millis(200));
     assert_eq!(one.peer.leader(), Some(ServerId(3)));
     // It is back, but has not sent a vote in this round yet.
     let mut one = TestPeer::ending_early(&[]);
@@ -109,7 +110,7 @@ fn a_leader_that_is_still_electing_gets_time_to_finish() {
     let vote = note(ServerState::Looking, 3, (1, z(1, 7)), 1);
     let mut said = one.hear(3, vote.clone());
     said.extend(one.hear(1, vote.clone()));
-    said.extend(one.wait(Duration::ZERO));
+    said.extend(one.wait(Duration::from_millis(200)));
     let (mut elapsed_ms, mut asked_at) = (0, Vec::new());
     while dials(&said) {
         let effects = one.step(Input::DialFailed { to: ServerId(3) });
