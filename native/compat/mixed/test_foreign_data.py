@@ -1,5 +1,6 @@
 """Apache's server sends no lineage. Its foreign data must still not replace that of a working quorum."""
 
+import re
 import shutil
 
 from mixed import MixedTest, become, zebu
@@ -47,3 +48,27 @@ class ForeignData(MixedTest):
         self.assertEqual(ensemble[1].mode(), "")
         ensemble[1].stop()
         zebu("data", "verify", ensemble[1].folder)
+
+    def test_a_member_that_wrote_alone_does_not_lead_those_that_went_on(self):
+        for meets_a_leader in (True, False):
+            ensemble = self.of("zebu", "apache", "apache")
+            ensemble[1].stop()
+            ensemble.client(ensemble[2]).create("/quorum")
+
+            together = ensemble[1].config.read_text()
+            ensemble[1].config.write_text(re.sub(r"server\.[23]=.*", "", together))
+            for number in range(3):
+                ensemble[1].start()
+                ensemble.client(ensemble[1]).create(f"/alone{number}")
+                ensemble[1].stop()
+            ensemble[1].config.write_text(together)
+
+            if meets_a_leader:
+                ensemble[1].start()
+                ensemble[1].wait_for_log("another ensemble")
+            for server in (ensemble[2], ensemble[3]):
+                server.kill()
+            for server in ensemble.servers.values():
+                if not server.process:
+                    server.start()
+            self.assertCountEqual(ensemble.client(ensemble[2]).get_children("/"), ["quorum", "zookeeper"])

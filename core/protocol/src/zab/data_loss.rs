@@ -101,7 +101,9 @@ impl PeerState {
             };
         }
         match self.integrity {
-            DiskIntegrity::Intact | DiskIntegrity::Empty if self.is_unlisted(self.config.id) => {
+            DiskIntegrity::Intact | DiskIntegrity::Empty
+                if self.is_unlisted(self.config.id) || self.would_mislead_voters() =>
+            {
                 nobody(self.history.last(), self.current)
             }
             DiskIntegrity::Intact | DiskIntegrity::Empty => {

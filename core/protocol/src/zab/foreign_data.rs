@@ -3,14 +3,15 @@
 //! Two servers whose lineages conflict don't count each other's votes, and neither leads the other. Nobody decides which
 //! history is the right one: the one that has a quorum goes on, and the other servers keep their data and wait.
 //!
-//! Apache's server sends no lineage. Two more rules limit what its foreign data can do:
+//! Apache's server sends no lineage. Three more rules limit what its foreign data can do:
 //!
 //! * A learner never lets a leader remove a transaction that it knows to be committed.
+//! * A server that has gone on alone neither follows nor leads those that it has left.
 //! * A server has an epoch only after a quorum has promised it, and that quorum follows no earlier leader. So if a leader
 //!   hears of a later epoch, and a quorum still answers its pings after that, the epoch is not of this history.
 
 use crate::id::{Epoch, ServerId, Zxid};
-use crate::lineage::{Conflict, Relation};
+use crate::lineage::{Conflict, Lineage, Relation};
 use crate::protocol_event::PhaseName;
 use crate::wire::notification::ServerState;
 use crate::zab::election::ReceivedNotification;
@@ -62,6 +63,37 @@ impl PeerState {
         let theirs = &self.peers.get(&leader)?.lineage;
         let is_unknown = last.epoch() == epoch && theirs.current == Some(epoch) && theirs.last < last;
         Some(last).filter(|last| to < *last && is_unknown)
+    }
+
+    /// Whether `server` runs Apache ZooKeeper or an older version, so that it can't notice another history.
+    fn shows_no_identity(&self, server: ServerId) -> bool {
+        self.edition.records_identity() && self.peers.get(&server).is_some_and(|info| !info.lineage.has_disk_id())
+    }
+
+    /// Whether this server has led `epoch` or a later one alone, unknown to a `leader` of that epoch.
+    pub(super) fn has_left_alone(&self, leader: ServerId, epoch: Epoch) -> bool {
+        let was_alone = self.lineage.as_ref().is_some_and(|lineage| lineage.led_alone >= Some(epoch));
+        was_alone && self.history.last() > Zxid::ZERO && self.shows_no_identity(leader)
+    }
+
+    /// Whether this server has gone on alone without the end of a learner's history. Its promise is the first that shows it.
+    pub(super) fn has_skipped_alone(&self, learner: ServerId, current: Epoch, last: Zxid) -> bool {
+        let theirs = Lineage::of_vote(Some(current), last);
+        let skips_its_end = |own: Lineage| own.relation_to(&theirs) == Relation::Foreign(Conflict::Skipped(last));
+        self.shows_no_identity(learner) && self.lineage_that_ends_alone().is_some_and(skips_its_end)
+    }
+
+    /// Whether servers with another history would adopt this one's vote for itself.
+    pub(super) fn would_mislead_voters(&self) -> bool {
+        self.refused_leader.is_some_and(|(server, _)| self.shows_no_identity(server))
+            && self.lineage_that_ends_alone().is_some()
+    }
+
+    /// The epoch that this server has just promised to itself as a candidate doesn't count here.
+    fn lineage_that_ends_alone(&self) -> Option<Lineage> {
+        let mut own = self.present_lineage()?;
+        own.led_alone = self.lineage.as_ref()?.led_alone;
+        own.ends_alone().then_some(own)
     }
 
     /// A voter that knows a transaction after `last` to be committed. A history that ends at `last` can then only get a

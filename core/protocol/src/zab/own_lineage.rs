@@ -130,12 +130,6 @@ impl PeerState {
         self.lineage.as_ref().is_some_and(|lineage| lineage.identity.was_replicated)
     }
 
-    /// Whether this server has transactions, and was the only voter of `epoch`.
-    pub(super) fn has_written_alone_in(&self, epoch: Epoch) -> bool {
-        let was_alone = self.lineage.as_ref().is_some_and(|lineage| lineage.led_alone == Some(epoch));
-        was_alone && self.edition.records_identity() && self.history.last() > Zxid::ZERO
-    }
-
     /// This server takes part in the epoch of another leader, or of several voters. It is not the only voter any more.
     pub(super) fn record_company(&mut self) {
         let is_news = |own: &Lineage| own.led_alone.is_some() || !own.identity.was_replicated;

@@ -173,6 +173,10 @@ impl Leader {
                 }
                 return Err(DropReason::LearnerIsAhead);
             }
+            if counts && state.has_skipped_alone(server, current, last) {
+                state.refused_leader = Some((server, last));
+                return Err(DropReason::LearnerIsAhead);
+            }
             promised.insert(server);
         }
 

@@ -23,6 +23,11 @@ impl Learner {
     ) -> Result<(), Refusal> {
         debug_assert!(matches!(self.step, LearnerPhase::AwaitEpoch { .. }), "a connection has only one promise");
 
+        if state.has_left_alone(self.leader, epoch) {
+            state.refused_leader = Some((self.leader, state.history.last()));
+            return Err(Refusal::StandDown(StandDown::StaleLeader));
+        }
+
         if epoch < state.accepted && !state.breaks(BrokenRule::IgnoreEpoch) {
             cx.drop_conn(conn, DropReason::Violation(Violation::StaleEpoch { got: epoch, promised: state.accepted }));
             return Err(Refusal::StandDown(StandDown::StaleLeader));
@@ -44,11 +49,6 @@ impl Learner {
             self.step = LearnerPhase::Pausing { until: cx.now.mono + RETRY };
             self.tries = self.max_tries.saturating_add(1);
             return Ok(());
-        }
-
-        // An epoch has one leader. Apache's server sends no lineage that would have shown its other history.
-        if state.has_written_alone_in(epoch) {
-            self.keep_commits(state, Zxid::ZERO)?;
         }
 
         state.record_company();

@@ -180,7 +180,7 @@ impl Learner {
     }
 
     /// Refuses to set the history back to `to` if that would remove a committed transaction.
-    pub(super) fn keep_commits(&self, state: &mut PeerState, to: Zxid) -> Result<(), Refusal> {
+    fn keep_commits(&self, state: &mut PeerState, to: Zxid) -> Result<(), Refusal> {
         let Some(kept) = state.protected_after(to, self.leader, self.epoch(state)) else { return Ok(()) };
         state.refused_leader = Some((self.leader, kept));
         Err(Refusal::Violation(Violation::Unexpected {
