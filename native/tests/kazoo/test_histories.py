@@ -2,7 +2,7 @@
 
 import shutil
 
-from ensemble import Ensemble, EnsembleTest
+from ensemble import Ensemble, EnsembleTest, wait_for
 
 STAYS_OUT = "This server keeps its data and serves no clients"
 ALONE = {f"server.{n}" for n in (1, 2)}
@@ -65,6 +65,21 @@ class Histories(EnsembleTest):
         ensemble[3].stop()
         self.start_third_alone()
         self.assert_serves(ensemble[3], "both", "alone")
+
+    def test_a_member_that_ran_alone_without_a_write_returns(self):
+        ensemble = self.new()
+        self.write(ensemble[3], "/both")
+        ensemble[3].stop()
+        self.write(ensemble[1], "/quorum")
+        for _ in range(3):
+            self.start_third_alone()
+            wait_for("it serves alone", ensemble[3].mode)
+            ensemble[3].stop()
+
+        ensemble[2].stop()
+        ensemble.configure(ensemble[3], {})
+        ensemble[3].start()
+        self.assert_serves(ensemble[3], "both", "quorum")
 
     def test_a_foreign_snapshot_without_a_lineage_stays_out(self):
         other = self.new(snapCount=50)

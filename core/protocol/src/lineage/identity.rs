@@ -4,7 +4,7 @@
 //!   those of the other members.
 //! * A restored backup has the znodes of the history that it comes from. So a restore records that it happened.
 
-use super::{Conflict, Lineage};
+use super::{Conflict, Lineage, OldestZnodes};
 use crate::collections::BTreeMap;
 use crate::config::Ensemble;
 use crate::id::{Epoch, ServerId, Zxid};
@@ -29,6 +29,17 @@ pub(crate) struct Identity {
     /// The voters of the history's epoch. Only recorded if they have no quorum without one of them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) voters: Option<(Epoch, VotersDigest)>,
+    /// Where a former member stood when it was started alone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) departure: Option<Departure>,
+}
+
+/// The epochs and the last known commit of a member, before it led by itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Departure {
+    pub(crate) accepted: Epoch,
+    pub(crate) current: Epoch,
+    pub(crate) committed: Zxid,
 }
 
 /// Differs between ensembles that have other voters, groups or weights.
@@ -115,6 +126,22 @@ impl Lineage {
     /// Whether this history remembers a disk of `server`, so that it would notice an empty one in its place.
     pub fn knows_disk_of(&self, server: ServerId) -> bool {
         self.identity.knows(server)
+    }
+
+    /// Forgets that a member has run alone, if it has written nothing there. `accepted` and `last` are from its disk.
+    ///
+    /// Returns the accepted and the current epoch to go back to. That is safe: it has promised the later ones only to itself.
+    pub fn undo_time_alone(&mut self, accepted: Epoch, last: Zxid) -> Option<(Epoch, Epoch)> {
+        let departure = self.identity.departure?;
+        if self.led_alone != Some(accepted) || last.epoch() > departure.accepted {
+            return None;
+        }
+
+        self.identity.departure = None;
+        self.led_alone = None;
+        self.committed = departure.committed;
+        self.oldest = OldestZnodes::default();
+        Some((departure.accepted, departure.current))
     }
 
     /// Whether the data is a restored backup, without any later transaction.

@@ -23,7 +23,7 @@ use crate::tree::Tree;
 use alloc::format;
 use alloc::vec::Vec;
 use core::fmt;
-pub(crate) use identity::{DiskId, Identity, VotersDigest};
+pub(crate) use identity::{Departure, DiskId, Identity, VotersDigest};
 use serde::{Deserialize, Serialize};
 pub use text::InvalidLineage;
 

@@ -1,6 +1,6 @@
 //! A lineage as one line of text: words of the form `key=number,number`, with hexadecimal numbers.
 
-use super::identity::{DiskId, Identity, Restore, VotersDigest};
+use super::identity::{Departure, DiskId, Identity, Restore, VotersDigest};
 use super::{EpochStart, Lineage, MAX_ZNODES};
 use crate::id::{Epoch, ServerId, Zxid};
 use alloc::format;
@@ -63,6 +63,10 @@ impl Lineage {
             ("voters", &[number, digest]) => {
                 self.identity.voters = Some((epoch(number)?, VotersDigest(digest.cast_unsigned())));
             }
+            ("left", &[accepted, current, committed]) => {
+                let (accepted, current, committed) = (epoch(accepted)?, epoch(current)?, Zxid(committed));
+                self.identity.departure = Some(Departure { accepted, current, committed });
+            }
             // Later versions may know more facts.
             _ => {}
         }
@@ -83,11 +87,14 @@ impl fmt::Display for Lineage {
         self.oldest.created.iter().try_for_each(|(zxid, time)| write!(f, " znode={:x},{time:x}", zxid.0))?;
         self.disproved.iter().try_for_each(|(epoch, last)| write!(f, " disproved={:x},{:x}", epoch.0, last.0))?;
 
-        let Identity { own, known, restore, was_replicated, voters } = &self.identity;
+        let Identity { own, known, restore, was_replicated, voters, departure } = &self.identity;
         own.iter().try_for_each(|(server, disk)| write!(f, " disk={:x},{:x}", server.0, disk.0))?;
         known.iter().try_for_each(|(server, disk)| write!(f, " member={:x},{:x}", server.0, disk.0))?;
         restore.iter().try_for_each(|r| write!(f, " restore={:x},{:x},{:x}", r.base.0, r.skipped.0, r.disk.0))?;
         voters.iter().try_for_each(|(epoch, digest)| write!(f, " voters={:x},{:x}", epoch.0, digest.0))?;
+        if let Some(Departure { accepted, current, committed }) = departure {
+            write!(f, " left={:x},{:x},{:x}", accepted.0, current.0, committed.0)?;
+        }
         f.write_str(if *was_replicated { " replicated=1" } else { "" })
     }
 }

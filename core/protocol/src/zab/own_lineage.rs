@@ -2,7 +2,7 @@
 
 use crate::disk_integrity::DiskIntegrity;
 use crate::id::{Epoch, ServerId, Zxid};
-use crate::lineage::{DiskId, EpochStart, Identity, Lineage, RESTORED_COUNTER, Relation};
+use crate::lineage::{Departure, DiskId, EpochStart, Identity, Lineage, RESTORED_COUNTER, Relation};
 use crate::zab::{Peer, PeerState, StateMachine};
 use bytes::Bytes;
 
@@ -24,6 +24,12 @@ impl PeerState {
             own.identity = stored.identity;
         } else if self.has_complete_history() {
             self.take_over_stored(&mut own, stored);
+        }
+
+        if own.led_alone.is_none() {
+            let leaves = own.identity.was_replicated && self.members.voters().len() == 1 && self.is_voter();
+            let departure = Departure { accepted: self.accepted, current: self.current, committed: own.committed };
+            own.identity.departure = leaves.then_some(departure);
         }
 
         let me = self.config.id;

@@ -27,6 +27,7 @@ use crate::store::recovery::{RecoveryError, ServerMode, recover, trust_empty};
 use crate::store::settings::Settings;
 use crate::store::snapshots::LastSnapshot;
 use crate::store::thread::Storage;
+use crate::store::unused_dir::undo_time_alone;
 use crate::stream::Readers;
 use crate::support::entropy;
 use crate::support::files::FileError;
@@ -268,12 +269,15 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), Serve
         trust_empty(&dirs)?;
     }
 
-    let recovered = if cfg.standalone {
+    let mut recovered = if cfg.standalone {
         recover(&dirs, metrics, ServerMode::Standalone, cfg.storage.check_digests)?
     } else {
         let initialize = [cfg.data_log_dir.join("initialize"), cfg.data_dir.join("initialize")];
         recover_in_ensemble(&dirs, metrics, &initialize, cfg.storage.autocreate, cfg.storage.check_digests)?
     };
+    if joins_others {
+        undo_time_alone(&dirs.snapshots, &mut recovered).map_err(RecoveryError::File)?;
+    }
     Ok((dirs, recovered))
 }
 

@@ -39,5 +39,5 @@ pub mod snapshots;
 #[cfg(test)]
 mod tests;
 pub(crate) mod thread;
-mod unused_dir;
+pub(crate) mod unused_dir;
 mod write_buffer;

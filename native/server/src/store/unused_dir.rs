@@ -1,11 +1,13 @@
 //! A package may start a standalone server before it is configured. If no client came, that directory has no data, but an
-//! id and epochs that would keep it out of an ensemble.
+//! id and epochs that would keep it out of an ensemble. The same goes for a member that was started alone by mistake.
 
 use super::{dir_marker, epochs, lineage, log_index};
 use crate::support::files::{self, FileError};
 use std::path::Path;
 use tracing::info;
+use zebu_protocol::disk_integrity::DiskIntegrity;
 use zebu_protocol::id::Zxid;
+use zebu_protocol::server::Recovered;
 
 /// Makes such a directory a new one. Leaves any other alone.
 pub(super) fn reset(snapshots: &Path, logs: &Path) -> Result<(), FileError> {
@@ -24,6 +26,28 @@ pub(super) fn reset(snapshots: &Path, logs: &Path) -> Result<(), FileError> {
         files::sync_dir(dir)?;
     }
     Ok(())
+}
+
+/// Gives a member its earlier epochs back, if it has run alone without a transaction. With the later ones, it would seem
+/// to have newer data than the others.
+pub(crate) fn undo_time_alone(snapshots: &Path, recovered: &mut Recovered) -> Result<(), FileError> {
+    if recovered.integrity != DiskIntegrity::Intact {
+        return Ok(());
+    }
+    let last = recovered.entries.last().map_or(recovered.snapshot, |(zxid, _)| *zxid);
+    let mut stored = lineage::read(snapshots)?;
+    let Some((accepted, current)) = stored.undo_time_alone(recovered.accepted, last) else { return Ok(()) };
+
+    info!("this member has run alone, but has written nothing; returning to epoch {current}");
+    // The second copy would take a lower epoch for damage. A start after a crash repeats this until ACCEPTED is written.
+    files::remove(&snapshots.join(epochs::RECORD))?;
+    files::sync_dir(snapshots)?;
+    epochs::write(snapshots, epochs::CURRENT, current)?;
+    epochs::write(snapshots, epochs::ACCEPTED, accepted)?;
+
+    recovered.accepted = accepted;
+    recovered.current = current;
+    lineage::write(snapshots, &stored)
 }
 
 fn is_unused(snapshots: &Path, logs: &Path) -> Result<bool, FileError> {
