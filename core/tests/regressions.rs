@@ -499,3 +499,19 @@ fn files_that_are_generated_after_two_removals_do_not_bring_back_a_removed_serve
     }
     script.stop(THREE).start_with(&[1, 2], THREE).write(&[1, 2]).start_with(&[3], THREE).write(THREE).play();
 }
+
+#[test]
+fn two_of_four_voters_get_the_newest_data_of_the_other_two() {
+    for (behind, others) in [(1, [2, 3, 4]), (2, [1, 3, 4])] {
+        let mut script = Script::running(json!({}), FOUR);
+        script.stop(&[behind]).write(&others).stop(&others).press(wipe(3)).press(wipe(4));
+        script.start(&[behind, 3, 4]).run(10_000).expect(json!({ "not": { "serving": behind } }));
+        script.start(&others[..1]).write(FOUR).play();
+    }
+}
+
+#[test]
+fn two_voters_become_four_in_one_step() {
+    let mut script = Script::running(json!({}), &[1, 2]);
+    script.stop(&[1, 2]).start_with(FOUR, FOUR).write(FOUR).play();
+}

@@ -26,7 +26,7 @@ pub(crate) struct Identity {
     pub(crate) restore: Option<Restore>,
     /// Whether this history has ever had several voters.
     pub(crate) was_replicated: bool,
-    /// The voters of the history's epoch. Only recorded if they have no quorum without one of them.
+    /// The voters of the history's epoch. Only recorded if they have weights or an even number.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) voters: Option<(Epoch, VotersDigest)>,
     /// Where a former member stood when it was started alone.
@@ -89,6 +89,11 @@ impl Restore {
 impl Identity {
     pub(crate) fn knows(&self, server: ServerId) -> bool {
         self.known.contains_key(&server)
+    }
+
+    /// The other members that this history has had.
+    pub(crate) fn members(&self) -> impl Iterator<Item = ServerId> {
+        self.known.keys().copied()
     }
 
     /// Whether this history has known the server of `other` with another disk than it has now.

@@ -1,29 +1,29 @@
-//! A part of rule 18: a voter has lost its data, and there is no quorum without it. Each of two voters is such a one.
+//! A part of rule 18: voters have no data, and there is no quorum without them, as with one of two or two of four.
 //!
-//! It can't wait for a leader that the others elect. But they can commit nothing while it waits, and each earlier commit
-//! is on one of their disks too. So it asks all of them, and votes for no less than the best of their histories.
+//! They can't wait for a leader that the others elect. But if they are no quorum themselves, each earlier commit is on
+//! another disk too. So such a voter asks all others, and votes for no less than the best of their histories.
 //!
-//! That only holds if these histories were written by the same voters. With a longer list, a server that is no longer
+//! That only holds if no other voters have written these histories. With a longer list, a server that is no longer
 //! listed may have the only copy of a commit. So the lineage records the voters.
 
+use crate::collections::BTreeSet;
 use crate::config::Ensemble;
 use crate::disk_integrity::DiskIntegrity;
 use crate::id::{Epoch, ServerId, Zxid};
-use crate::lineage::VotersDigest;
+use crate::lineage::{Lineage, VotersDigest};
 use crate::wire::notification::ServerState;
 use crate::zab::PeerState;
 
-/// Whether `voter` is in every quorum, and is none by itself.
-fn is_needed(ensemble: &Ensemble, voter: ServerId) -> bool {
-    let others = ensemble.voters().filter(|other| *other != voter).collect();
-    !ensemble.has_quorum(&others) && !ensemble.has_quorum(&[voter].into())
+/// Whether the voters may split into two parts of which neither is a quorum.
+fn can_tie(ensemble: &Ensemble) -> bool {
+    ensemble.voters().count().is_multiple_of(2) || ensemble.voters().any(|voter| ensemble.weight(voter).is_some())
 }
 
 impl PeerState {
     /// The history continues under the present members.
     pub(super) fn record_voters(&mut self) {
         let members = &self.members.committed;
-        let is_useful = self.edition.records_identity() && members.voters().any(|voter| is_needed(members, voter));
+        let is_useful = self.edition.records_identity() && can_tie(members);
         let voters = (self.current, VotersDigest::of(members));
 
         let is_certain = !self.has_open_change() && !self.has_voter_with_other_list();
@@ -54,31 +54,38 @@ impl PeerState {
         if !self.edition.records_identity() || self.has_open_change() {
             return false;
         }
-        if !is_needed(&self.members.committed, self.config.id) {
+
+        let members = &self.members.committed;
+        let (without_data, with_data) = members.voters().partition(|voter| self.has_no_data(*voter));
+        if !self.is_voter() || members.has_quorum(&without_data) || members.has_quorum(&with_data) {
             return false;
         }
 
         // If they have less than this server remembers, their disks may be old copies.
         let remembered = known.max(self.history.last());
         let has_all = |(_, last): &(Epoch, Zxid)| *last > Zxid::ZERO && *last >= remembered;
-        let Some(best) = self.best_other_history().filter(has_all) else { return false };
+        let Some(best) = self.best_history(&with_data).filter(has_all) else { return false };
 
         self.lost_history = Some(best);
         self.integrity = DiskIntegrity::Damaged { last: Zxid::ZERO };
         true
     }
 
-    /// `None` until each other voter with a weight has shown its history.
-    fn best_other_history(&self) -> Option<(Epoch, Zxid)> {
-        let members = &self.members.committed;
+    fn has_no_data(&self, voter: ServerId) -> bool {
+        let is_without = |lineage: &Lineage| lineage.has_disk_id() && (lineage.current.is_none() || lineage.is_blank());
+        voter == self.config.id || self.peers.get(&voter).is_some_and(|info| is_without(&info.lineage))
+    }
+
+    /// `None` until each of these voters that has a weight has shown its history.
+    fn best_history(&self, voters: &BTreeSet<ServerId>) -> Option<(Epoch, Zxid)> {
         let mut best = None;
-        for voter in members.voters().filter(|voter| *voter != self.config.id && members.may_lead(*voter)) {
+        for voter in voters.iter().copied().filter(|voter| self.members.committed.may_lead(*voter)) {
             best = best.max(Some(self.history_of(voter)?));
         }
         best
     }
 
-    /// The epoch and the end of the history of `voter`, if that is complete and can't grow without this server.
+    /// The epoch and the end of the history of `voter`, if that is complete and the voter has no leader.
     fn history_of(&self, voter: ServerId) -> Option<(Epoch, Zxid)> {
         let info = self.peers.get(&voter)?;
         if !info.is_fresh || info.state != ServerState::Looking || info.list.is_some() || info.conflict().is_some() {
@@ -93,6 +100,12 @@ impl PeerState {
 
         let epoch = info.lineage.current?;
         let has_same_voters = info.lineage.identity.voters == Some((epoch, VotersDigest::of(&self.members.committed)));
-        has_same_voters.then_some((epoch, info.lineage.last))
+        (has_same_voters || self.is_added_to(&info.lineage)).then_some((epoch, info.lineage.last))
+    }
+
+    /// Whether this server is new to a history, and all servers that have taken part in it are still listed.
+    fn is_added_to(&self, theirs: &Lineage) -> bool {
+        let is_new = self.lineage.as_ref().is_some_and(|own| !theirs.identity.knew_earlier_disk_of(&own.identity));
+        is_new && !self.recovering && theirs.identity.members().all(|server| self.members.member(server).is_some())
     }
 }
