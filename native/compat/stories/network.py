@@ -54,7 +54,7 @@ class Network:
     def listed_host(self, server_id: int, reader: int | None) -> str:
         """The host of a server in the configuration of `reader`."""
         if self.story.lists_wildcard and server_id == reader:
-            return "[::]" if self.story.family == "ipv6" else "0.0.0.0"
+            return "[::]" if self.story.family == "ipv6" and server_id % 2 else "0.0.0.0"
         if self.story.addresses == "literal":
             addresses = self.listed_addresses(server_id)
             return bracketed(addresses[server_id % len(addresses)])

@@ -45,8 +45,10 @@ impl PeerPort {
 
     fn address(self, line: &ServerLine, cfg: &ZooCfg) -> Address {
         // A server that lists itself as 0.0.0.0 may not have the address under which the others know it.
-        let wildcard = cfg.own_line().filter(|own| own.host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified()));
-        let host = (!cfg.quorum_listen_on_all_ips).then(|| wildcard.unwrap_or(line).host.clone());
+        // As in Java, that includes IPv6.
+        let is_wildcard = |own: &ServerLine| own.host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified());
+        let listens_on_all = cfg.quorum_listen_on_all_ips || cfg.own_line().is_some_and(is_wildcard);
+        let host = (!listens_on_all).then(|| line.host.clone());
         Address { host, port: self.of(line) }
     }
 }
