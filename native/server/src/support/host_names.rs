@@ -5,6 +5,7 @@ use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout_at};
@@ -29,12 +30,20 @@ pub(crate) struct HostNames {
     names: Mutex<BTreeMap<String, watch::Sender<Name>>>,
 }
 
+/// While this exists, a host is known to be at its last address, even if its name is removed.
+#[derive(Clone, Default)]
+pub(crate) struct InUse(Arc<()>);
+
 #[derive(Default)]
 struct Name {
     /// The last answer.
     addresses: Vec<SocketAddr>,
     /// The last answer before this process started. Machines often move then, so it only counts once a lookup has failed.
     earlier: Vec<SocketAddr>,
+    /// The name no longer exists.
+    is_removed: bool,
+    /// Each open connection to this host has a clone.
+    in_use: InUse,
     last_error: Option<String>,
     /// When the lookup began that is under way.
     asked_at: Option<Instant>,
@@ -54,15 +63,20 @@ impl HostNames {
         let (name, asked_at) = self.look_up(host)?;
         let mut changes = name.subscribe();
         if timeout_at(asked_at + MAX_WAIT, changes.wait_for(|name| name.asked_at != Some(asked_at))).await.is_err() {
-            let has_answer = |name: &Name| name.asked_at != Some(asked_at) || !name.addresses.is_empty();
+            let has_answer = |name: &Name| name.asked_at != Some(asked_at) || !name.usable().is_empty();
             changes.wait_for(has_answer).await.map_err(io::Error::other)?;
         }
 
-        let Name { addresses, last_error, .. } = &*name.borrow();
-        if addresses.is_empty() {
-            return Err(io::Error::other(last_error.as_deref().unwrap_or("no addresses found")));
+        let name = name.borrow();
+        match name.usable() {
+            [] => Err(io::Error::other(name.last_error.as_deref().unwrap_or("no addresses found"))),
+            addresses => Ok(addresses.to_vec()),
         }
-        Ok(addresses.clone())
+    }
+
+    /// To be kept for as long as a connection to `host` is open.
+    pub(crate) fn mark_in_use(&self, host: &str) -> InUse {
+        self.names.lock().get(host).map(|name| name.borrow().in_use.clone()).unwrap_or_default()
     }
 
     /// Looks up a name that will be needed later.
@@ -81,7 +95,7 @@ impl HostNames {
     pub(crate) fn last_known(&self, host: &str) -> Vec<IpAddr> {
         let names = self.names.lock();
         let Some(name) = names.get(host).map(watch::Sender::borrow) else { return Vec::new() };
-        let known = if name.addresses.is_empty() { &name.earlier } else { &name.addresses };
+        let known = if name.addresses.is_empty() { &name.earlier } else { name.usable() };
         known.iter().map(SocketAddr::ip).collect()
     }
 
@@ -123,17 +137,24 @@ impl Name {
         let earlier = std::mem::take(&mut self.earlier);
 
         match answer {
-            Ok(addresses) => self.addresses = addresses,
+            Ok(addresses) => {
+                self.addresses = addresses;
+                self.is_removed = false;
+            }
             Err(error) => {
-                // The address of a removed name may go to a server of another ensemble.
-                if error.kind() == io::ErrorKind::NotFound {
-                    self.addresses.clear();
-                } else if self.addresses.is_empty() {
+                self.is_removed |= error.kind() == io::ErrorKind::NotFound;
+                if self.addresses.is_empty() {
                     self.addresses = earlier;
                 }
                 self.last_error = Some(error.to_string());
             }
         }
+    }
+
+    /// The address of a removed name may go to a server of another ensemble, but not while the old one is connected.
+    fn usable(&self) -> &[SocketAddr] {
+        let is_connected = Arc::strong_count(&self.in_use.0) > 1;
+        if self.is_removed && !is_connected { &[] } else { &self.addresses }
     }
 }
 
@@ -163,18 +184,22 @@ mod tests {
         ] {
             let mut name = Name { earlier: vec![old], ..Name::default() };
             name.record(answer);
-            assert_eq!(name.addresses, expected);
+            assert_eq!(name.usable(), expected);
         }
     }
 
     #[test]
-    fn the_address_of_a_removed_name_is_forgotten() {
+    fn the_address_of_a_removed_name_is_only_used_while_its_host_is_connected() {
         let mut name = Name::default();
         name.record(ask_system("127.0.0.1"));
         assert_eq!(name.addresses.len(), 1);
 
+        let connection = name.in_use.clone();
         name.record(Err(io::ErrorKind::NotFound.into()));
-        assert_eq!(name.addresses, []);
+        assert_eq!(name.usable().len(), 1);
+
+        drop(connection);
+        assert_eq!(name.usable(), []);
     }
 
     #[test]

@@ -6,6 +6,7 @@ use crate::net::listen;
 use crate::peers::channel::{Channel, Reader, Writer};
 use crate::peers::peer_security::{HandshakeError, PeerSecurity, expect_message, within};
 use crate::support::addresses::IpPreference;
+use crate::support::host_names::{HOST_NAMES, InUse};
 use crate::support::task;
 use bytes::{Bytes, BytesMut};
 use parking_lot::Mutex;
@@ -124,6 +125,7 @@ struct Connection {
     remote: Option<IpAddr>,
     task: AbortHandle,
     wake: Arc<Notify>,
+    _host: InUse,
 }
 
 /// Checks whether the peer still responds on a connection.
@@ -355,6 +357,7 @@ impl Peer {
     pub fn keep(self: &Arc<Self>, channel: Channel, deliver: Arc<Deliver>) {
         let Channel { reader, writer, received, remote } = channel;
         let remote = remote.map(|address| address.ip().to_canonical());
+        let host = HOST_NAMES.mark_in_use(&self.places.lock().listed.host);
         // After a refusal, only a notification shows that the peer accepts this server.
         if !self.slot.lock().was_refused {
             self.reach.succeeded();
@@ -389,7 +392,7 @@ impl Peer {
                 }
             }
         });
-        slot.connection = Some(Connection { number, remote, task: task.abort_handle(), wake });
+        slot.connection = Some(Connection { number, remote, task: task.abort_handle(), wake, _host: host });
         self.connected.notify_waiters();
     }
 
