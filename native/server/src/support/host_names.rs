@@ -123,6 +123,15 @@ impl HostNames {
         let (resolver, host, answered) = (self.resolver, host.to_owned(), name.clone());
         let thread = std::thread::Builder::new().name("zebu-lookup".into()).spawn(move || {
             let answer = resolver(&host);
+            if let Err(error) = &answer
+                && error.kind() != io::ErrorKind::NotFound
+                && let Some(earlier) = answered.borrow().earlier.first()
+            {
+                tracing::warn!(
+                    "can't resolve {host} ({error}); trying {}, its address before this start",
+                    earlier.ip()
+                );
+            }
             answered.send_modify(|name| name.record(answer));
             ANSWERED.notify_waiters();
         });
