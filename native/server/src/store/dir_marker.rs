@@ -72,6 +72,7 @@ struct Mark {
 fn read(dir: &Path, id: ServerId) -> Result<Option<Mark>, MarkerError> {
     let Some((owner, mark)) = read_with_owner(dir)? else { return Ok(None) };
     if owner != id.to_string() {
+        let owner = if owner.is_empty() { "\"\" (the file is empty)".into() } else { owner };
         return Err(MarkerError::OfAnotherServer { mark: dir.join(NAME), owner, id });
     }
     Ok(Some(mark))
