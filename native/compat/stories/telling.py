@@ -6,6 +6,7 @@ import itertools
 import os
 import pathlib
 import random
+import re
 import shutil
 import subprocess
 import time
@@ -342,6 +343,15 @@ class Telling:
         for one in self.final.ids:
             command = [os.environ["ZEBU"], "data", "verify", self.servers[one].folder]
             done = subprocess.run(command, capture_output=True, text=True, check=False)
-            if done.returncode != 0:
+            if done.returncode != 0 and not self._is_damage_among_apache(one, done.stdout + done.stderr):
                 return Result(Ending.DAMAGES, f"server {one}: {(done.stdout + done.stderr).strip()[-300:]}")
         return None
+
+    def _is_damage_among_apache(self, server: int, report: str) -> bool:
+        """Apache 3.8 may log transactions twice as it joins a leader. That counts only if Zebu has led since."""
+        repeated = re.search(r"\(transaction (\d+):\d+\) does not directly follow", report)
+        if not repeated or self.servers[server].program != "3.8":
+            return False
+
+        logs = "".join(one.log.read_text(errors="replace") for one in self.servers.values())
+        return all(int(epoch) < int(repeated[1]) for epoch in re.findall(r"leading epoch (\d+)", logs))
