@@ -278,7 +278,12 @@ impl Leader {
         cx: &mut StepContext<'_>,
     ) -> Result<(), DropReason> {
         let Some(learner) = self.learners.get_mut(&conn) else { return Ok(()) };
-        learner.heard = cx.now.mono;
+
+        // A follower that no longer hears this leader still forwards its clients' requests.
+        let is_forwarded = matches!(msg, PeerMsg::Request(_) | PeerMsg::Revalidate { .. });
+        if !(is_forwarded && learner.votes && state.edition.has_contacts()) {
+            learner.heard = cx.now.mono;
+        }
 
         match (learner.step, msg) {
             (LearnerStep::EpochSent, PeerMsg::AckEpoch { last, current }) => {

@@ -403,3 +403,16 @@ fn a_leader_that_is_silent_while_it_encodes_its_state_gets_longer_the_second_tim
         assert_eq!(one.peer.leader(), leader, "attempt {attempt}");
     }
 }
+
+#[test]
+fn the_requests_of_a_deaf_follower_do_not_keep_its_leader() {
+    let mut one = TestPeer::start(ME, Zxid::ZERO, &[]);
+    one.lead();
+
+    let Config { tick, sync_limit, .. } = one.peer.state.config;
+    for _ in 0..2 * (sync_limit + 1) {
+        one.packet(1, PeerMsg::Revalidate { session: crate::id::SessionId(1), timeout_ms: 1000 });
+        one.wait(tick / 2);
+    }
+    assert_eq!(one.peer.server_state(), ServerState::Looking);
+}
