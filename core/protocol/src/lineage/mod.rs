@@ -156,7 +156,8 @@ impl Lineage {
     /// A transaction that must not be lost, and that `other` has continued without.
     fn skipped_by(&self, other: &Lineage, shared: Option<Epoch>) -> Option<Zxid> {
         // Only a quorum can decide that a transaction was not committed.
-        let needed = |alone: bool| if alone && self.current.is_some() { self.last } else { self.committed };
+        let knows_its_end = self.current.is_some() || self.has_disk_id();
+        let needed = |alone: bool| if alone && knows_its_end { self.last } else { self.committed };
         // Apache's snapshots may be at the start of an epoch, which is no transaction.
         let is_transaction = |zxid: &Zxid| zxid.counter() != 0;
 

@@ -1,6 +1,7 @@
 //! Peers with other data or other member lists, in orders of events that are rare among real servers.
 
 use super::*;
+use crate::lineage::{Conflict, Relation};
 use ServerState::{Following, Leading, Looking};
 
 const OWN: &str = "log=100000002,100000002 current=1 epoch=1,a,0,0";
@@ -200,4 +201,11 @@ fn a_voter_with_another_history_is_not_called_unreachable() {
 
     let why = one.peer.why_no_leader(one.now);
     assert!(matches!(why, Some(NoLeader::Histories { servers: (ServerId(1), ServerId(2)), .. })), "{why:?}");
+}
+
+#[test]
+fn a_damaged_server_notices_a_member_that_went_on_alone_without_its_last_transactions() {
+    let damaged: Lineage = "log=0,100000009 epoch=1,a,0,0 disk=2,1".parse().unwrap();
+    let alone: Lineage = "log=200000001,200000001 current=2 epoch=1,a,0,0 epoch=2,b,100000002,1".parse().unwrap();
+    assert_eq!(damaged.relation_to(&alone), Relation::Foreign(Conflict::Skipped(z(1, 9))));
 }
