@@ -20,7 +20,7 @@ pub enum NoLeader {
         silent: Vec<ServerId>,
         /// Voters that have lost data or have an empty disk. This server may be one of them.
         without_data: Vec<ServerId>,
-        /// The longest log among this server and those that it reaches.
+        /// The longest log among this server and the members that it hears.
         longest_log: ServerId,
     },
     /// It reaches a quorum only with this server, which has a longer log and reaches none. A leader fetches no history.
@@ -142,10 +142,15 @@ impl Peer {
             Some(info) => info.lineage.current.is_some() || info.contact.is_none(),
             None => state.has_complete_history(),
         };
-        let log = |voter: &ServerId| info(voter).map_or(state.history.last(), |info| info.lineage.last);
+        let own_end = state.present_lineage().map_or(state.history.last(), |own| own.last);
+        let log = |voter: &ServerId| info(voter).map_or(own_end, |info| info.lineage.last);
         let (usable, without_data): (BTreeSet<_>, BTreeSet<_>) = reached.iter().partition(|voter| has_data(voter));
         let longest_log = reached.iter().copied().max_by_key(log).unwrap_or(me);
         if !state.members.has_quorum(&usable) {
+            // An observer may have more than all voters.
+            let members = state.members.committed.members().map(|(id, _)| id);
+            let heard = members.filter_map(|id| Some((state.heard(id, now)?.lineage.last, id)));
+            let longest_log = heard.max().filter(|(end, _)| *end > log(&longest_log)).map_or(longest_log, |(_, id)| id);
             return Some(NoLeader::TooFewVoters {
                 silent,
                 without_data: without_data.into_iter().collect(),

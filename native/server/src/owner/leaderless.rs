@@ -153,8 +153,9 @@ fn too_few(silent: &[ServerId], without_data: &[ServerId], longest_log: ServerId
     let step = match (silent, without_data) {
         ([], _) => {
             format!(
-                "If a server with data is missing from the server.N lines, list it again. Otherwise server \
-                 {longest_log} has the newest data that is left. To continue with it, {RESTORE_STEPS}"
+                "If a server with data is missing from the server.N lines, list it again. Otherwise find the newest \
+                 data that is left, also on observers and damaged disks; server {longest_log} reports the longest log. \
+                 To continue with it, {RESTORE_STEPS}"
             )
         }
         (_, []) => format!("Start {}, or repair the connection to the election port there", named(silent)),
@@ -198,7 +199,7 @@ mod tests {
         );
 
         let all_run = too_few(&[], &[two, last], one, &three);
-        assert!(all_run.contains("server 1 has the newest data that is left. To continue with it, stop all servers"));
+        assert!(all_run.contains("server 1 reports the longest log. To continue with it, stop all servers"));
         assert!(!all_run.contains("Start"));
     }
 }

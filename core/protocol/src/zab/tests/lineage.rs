@@ -209,3 +209,12 @@ fn a_damaged_server_notices_a_member_that_went_on_alone_without_its_last_transac
     let alone: Lineage = "log=200000001,200000001 current=2 epoch=1,a,0,0 epoch=2,b,100000002,1".parse().unwrap();
     assert_eq!(damaged.relation_to(&alone), Relation::Foreign(Conflict::Skipped(z(1, 9))));
 }
+
+#[test]
+fn the_longest_log_that_is_left_may_be_on_an_observer() {
+    let mut one = TestPeer::start(ME, Zxid::ZERO, &[z(1, 1)]);
+    one.hear(4, told(Looking, 4, OWN, 3));
+
+    let why = one.peer.why_no_leader(one.now);
+    assert!(matches!(why, Some(NoLeader::TooFewVoters { longest_log: ServerId(4), .. })), "{why:?}");
+}
