@@ -37,6 +37,8 @@ pub enum NoLeader {
     },
     /// It reaches a quorum, but all of them lack a transaction that this silent server has committed.
     LaterCommits(ServerId),
+    /// This voter has transactions that all candidates lack, and its weight is 0.
+    WithoutWeight(ServerId),
     /// It waits for its own disk.
     OwnDisk,
     /// The voters have different histories, and none of them has a quorum among those that it hears.
@@ -163,6 +165,11 @@ impl Peer {
         }
         if let Some(server) = state.voter_with_commits_after(log(&longest_log)).filter(|id| silent.contains(id)) {
             return Some(NoLeader::LaterCommits(server));
+        }
+
+        let mut candidates = usable.iter().filter(|voter| state.members.may_lead(**voter));
+        if !state.members.may_lead(longest_log) && candidates.all(|voter| log(voter) < log(&longest_log)) {
+            return Some(NoLeader::WithoutWeight(longest_log));
         }
 
         let followers = usable.into_iter().filter(|voter| log(voter) <= log(&me)).collect();

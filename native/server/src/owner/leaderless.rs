@@ -109,6 +109,10 @@ fn explain(why: &NoLeader, peer: &Peer) -> Option<String> {
              Start server {server}, or repair the connection to it. Only if its data is gone for good, restart the \
              running servers to continue without these transactions"
         )),
+        NoLeader::WithoutWeight(server) => Some(format!(
+            "server {server} has transactions that the other voters lack, but can't lead with a weight of 0. Give it a \
+             weight until they have caught up"
+        )),
         NoLeader::OwnDisk => {
             Some("this server waits for its disk. Check why writes to dataDir and dataLogDir are slow".into())
         }

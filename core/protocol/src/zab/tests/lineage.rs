@@ -218,3 +218,11 @@ fn the_longest_log_that_is_left_may_be_on_an_observer() {
     let why = one.peer.why_no_leader(one.now);
     assert!(matches!(why, Some(NoLeader::TooFewVoters { longest_log: ServerId(4), .. })), "{why:?}");
 }
+
+#[test]
+fn later_commits_on_a_voter_without_weight_are_named_as_the_reason() {
+    let mut one = with_data(1, 3);
+    one.peer.state.members.committed = Ensemble::parse(&(voters(3).lines() + "weight.2=0\nweight.3=0")).unwrap();
+    one.hear(3, told(Looking, 1, "log=100000009,100000009 current=1 epoch=1,a,0,0", 3));
+    assert_eq!(one.peer.why_no_leader(one.now), Some(NoLeader::WithoutWeight(ServerId(3))));
+}
