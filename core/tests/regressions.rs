@@ -515,3 +515,15 @@ fn two_voters_become_four_in_one_step() {
     let mut script = Script::running(json!({}), &[1, 2]);
     script.stop(&[1, 2]).start_with(FOUR, FOUR).write(FOUR).play();
 }
+
+#[test]
+fn a_new_server_drops_a_proposal_that_the_only_voter_has_lost_in_a_crash() {
+    for reconfig in [false, true] {
+        let mut script = Script::running(json!({ "reconfig": reconfig, "power_loss_ppm": 1_000_000 }), &[1]);
+        connect(script.start_with(&[2], &[1, 2]).write(&[1, 2]), 1);
+        script.press(json!({ "disk-delay": { "server": 1, "ms": 5000 } })).press(ask("create /a")).run(100);
+        script.press(ask("create /x")).run(100).stop(&[1]).press(json!({ "disk-delay": { "server": 1, "ms": 0 } }));
+
+        script.start(&[1]).run(3000).write(&[1, 2]).expect(json!({ "absent": { "at": "1,2", "path": "/x" } })).play();
+    }
+}

@@ -157,7 +157,9 @@ impl Lineage {
     fn skipped_by(&self, other: &Lineage, shared: Option<Epoch>) -> Option<Zxid> {
         // Only a quorum can decide that a transaction was not committed.
         let knows_its_end = self.current.is_some() || self.has_disk_id();
-        let needed = |alone: bool| if alone && knows_its_end { self.last } else { self.committed };
+        // The only voter was that quorum, if it has already been the only one in the history that both share.
+        let was_quorum = shared.and_then(|epoch| other.epochs.get(&epoch)).is_some_and(|start| start.alone);
+        let needed = |alone: bool| if alone && knows_its_end && !was_quorum { self.last } else { self.committed };
         // Apache's snapshots may be at the start of an epoch, which is no transaction.
         let is_transaction = |zxid: &Zxid| zxid.counter() != 0;
 

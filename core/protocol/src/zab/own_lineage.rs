@@ -101,7 +101,7 @@ impl PeerState {
         let Some(stamp) = state_machine.stamp(txn) else { return };
         let previous = self.history.last();
 
-        // With reconfiguration, other voters may join within the epoch. The next start knows whether they have.
+        // With reconfiguration, other voters may join within the epoch. So it is only marked once it is over.
         let keeps_members = !self.config.reconfig.is_enabled();
         self.change_lineage(|lineage| {
             let alone = keeps_members && lineage.led_alone == Some(epoch);
@@ -125,10 +125,20 @@ impl PeerState {
 
     /// This server is established as the leader.
     pub(super) fn record_leadership(&mut self, epoch: Epoch) {
+        if self.members.voters().len() > 1 {
+            return;
+        }
+
         // With reconfiguration, the versions of the members show whether a former member may go on alone.
-        let is_first_voter = self.edition.records_identity() && !self.was_replicated();
-        if (is_first_voter || !self.config.reconfig.is_enabled()) && self.members.voters().len() == 1 {
+        if !self.config.reconfig.is_enabled() {
             self.change_lineage(|lineage| lineage.led_alone = Some(epoch));
+        } else if self.edition.records_identity() && !self.was_replicated() {
+            self.change_lineage(|lineage| {
+                lineage.led_alone = Some(epoch);
+                for earlier in lineage.epochs.values_mut() {
+                    earlier.alone = true;
+                }
+            });
         }
     }
 
