@@ -89,6 +89,15 @@ fn progress(peer: &Peer) -> String {
 /// The cause, and the one step that helps.
 fn explain(why: &NoLeader, peer: &Peer) -> Option<String> {
     match why {
+        NoLeader::TooFewVoters { silent, without_data, .. }
+            if silent.is_empty() && has_old_quorum(peer, without_data) =>
+        {
+            Some(format!(
+                "an open reconfiguration needs the vote of {}, whose data is lost or missing. Stop all servers, remove \
+                 zoo.cfg.dynamic.next, and list the members that have data in their configuration files",
+                named(without_data)
+            ))
+        }
         NoLeader::TooFewVoters { silent, without_data, longest_log, .. } => {
             Some(too_few(silent, without_data, *longest_log, &peer.members().committed))
         }
@@ -132,6 +141,12 @@ fn explain(why: &NoLeader, peer: &Peer) -> Option<String> {
         }
         _ => None,
     }
+}
+
+/// Whether the committed members are a quorum without these servers, so that only the proposed ones lack one.
+fn has_old_quorum(peer: &Peer, without: &[ServerId]) -> bool {
+    let committed = &peer.members().committed;
+    committed.has_quorum(&committed.voters().filter(|voter| !without.contains(voter)).collect())
 }
 
 /// Another member list can be the reason why a server seems silent, or why a quorum is not enough.
