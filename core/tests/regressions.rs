@@ -367,7 +367,7 @@ fn a_server_repeats_its_vote_however_often_it_hears_another() {
 
 #[test]
 fn servers_that_all_need_longer_than_sync_limit_for_an_epoch_elect_a_leader() {
-    for init_limit in [10, 300] {
+    for init_limit in [4, 10, 300] {
         let mut script = Script::running(json!({ "tick_ms": 1000, "sync_limit": 2, "init_limit": init_limit }), THREE);
         script.stop(THREE).press(json!({ "disk-delay": { "server": "1,2,3", "ms": 3500 } })).start(THREE);
         script.until(json!({ "serving": "1,2,3" })).play();

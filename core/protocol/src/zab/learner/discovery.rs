@@ -61,6 +61,7 @@ impl Learner {
         self.needs_snapshot = false;
         let answer = PeerMsg::AckEpoch { last: state.claimed_last(), current: Some(state.claimed_epoch()) };
         let lsn = state.accept_epoch(epoch, cx.fx);
+        self.begin_step(state, cx);
         self.step = LearnerPhase::Promising { conn, epoch, lsn, answer };
         Ok(())
     }

@@ -341,6 +341,7 @@ impl Learner {
                 let (conn, epoch) = (*conn, *epoch);
                 cx.send(conn, answer.clone());
                 self.step = LearnerPhase::AwaitSync { conn, epoch };
+                self.begin_step(state, cx);
             }
             LearnerPhase::PersistingSync { conn, epoch, commit_point, acked, lsn } if state.synced >= *lsn => {
                 let (conn, epoch, commit_point, acked) = (*conn, *epoch, *commit_point, *acked);
@@ -456,6 +457,13 @@ impl Learner {
 
         self.next = leader;
         Err(Refusal::StandDown(StandDown::Reconfigured))
+    }
+
+    /// Each step of the discovery gets all of `initLimit`, as with Apache's server. Each waits for another disk.
+    fn begin_step(&mut self, state: &PeerState, cx: &StepContext<'_>) {
+        if state.edition.has_contacts() {
+            self.deadline = cx.now.mono + state.config.init_time();
+        }
     }
 
     /// The leader was heard from, so its timeout of `sync_limit` ticks restarts. Joining as a whole has its own limit.
