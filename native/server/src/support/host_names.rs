@@ -102,7 +102,7 @@ impl HostNames {
     /// The names whose last answer had this address.
     #[cfg(feature = "tls")]
     pub(crate) fn names_of(&self, ip: IpAddr) -> Vec<String> {
-        let has_it = |name: &watch::Sender<Name>| name.borrow().addresses.iter().any(|address| address.ip() == ip);
+        let has_it = |name: &watch::Sender<Name>| name.borrow().usable().iter().any(|address| address.ip() == ip);
         self.names.lock().iter().filter(|(_, name)| has_it(name)).map(|(host, _)| host.clone()).collect()
     }
 

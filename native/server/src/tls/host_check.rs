@@ -42,13 +42,17 @@ impl HostCheck {
 
         // The name of a member is known to resolve to its address, also while the name server is down.
         let remembered = self.look_up.map(|address| HOST_NAMES.names_of(address)).unwrap_or_default();
-        if remembered.iter().any(|name| is_covered(&Host::parse(name))) {
+        if let Some(name) = remembered.iter().find(|name| is_covered(&Host::parse(name))) {
+            // The next handshake must notice if the name has moved.
+            HOST_NAMES.prepare(name);
             return Ok(());
         }
 
         // rustls verifies synchronously, and only a failure within the handshake is reported to the peer.
         let found = self.look_up.and_then(|address| tokio::task::block_in_place(|| name_of(address)));
-        if found.as_ref().is_some_and(is_covered) {
+        if let Some(name) = found.as_ref().filter(|name| is_covered(name)) {
+            // Slow lookups may have used up the time of this handshake. The next one needs none.
+            HOST_NAMES.prepare(&name.to_string());
             return Ok(());
         }
         let tried = list(self.known.iter().chain(&found));
