@@ -210,7 +210,13 @@ impl PeerState {
         let stays =
             |(id, member): (ServerId, &Member)| committed.member(id).is_some_and(|m| m.address == member.address);
         let was_removed = || committed.member(from).is_some() && newer.member(from).is_none();
-        if version.epoch() < self.epoch_limit() && (newer.members().any(stays) || was_removed()) {
+
+        // A single server that lists itself as 0.0.0.0 has no address to compare. Only a new server takes its word.
+        let is_wildcard =
+            newer.member(from).zip(committed.member(from)).is_some_and(|(own, listed)| own.is_wildcard_for(listed));
+        let is_founder = is_wildcard && newer.members().count() == 1 && self.history.last() == Zxid::ZERO;
+
+        if version.epoch() < self.epoch_limit() && (newer.members().any(stays) || was_removed() || is_founder) {
             return Some(newer);
         }
         fx.report(|| ProtocolEvent::ConfigRejected { from, version });

@@ -416,3 +416,14 @@ fn the_requests_of_a_deaf_follower_do_not_keep_its_leader() {
     }
     assert_eq!(one.peer.server_state(), ServerState::Looking);
 }
+
+#[test]
+fn only_a_new_server_takes_the_list_of_a_single_voter_at_a_wildcard() {
+    for (log, is_taken) in [(&[][..], true), (&[z(1, 1)], false)] {
+        let mut state = TestPeer::start(ME, Zxid::ZERO, log).peer.state;
+        state.config.reconfig = crate::config::Reconfig::Enabled { least: 1 };
+
+        let list = "server.1=0.0.0.0:2888:3888\nversion=100000000";
+        assert_eq!(state.newer_config(ServerId(1), list, &mut Effects::quiet()).is_some(), is_taken);
+    }
+}
