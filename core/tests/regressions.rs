@@ -393,10 +393,16 @@ fn an_emptied_voter_does_not_elect_the_other_of_two_during_a_growth() {
 
 #[test]
 fn an_emptied_voter_does_not_elect_the_other_of_two_if_the_data_is_from_three() {
-    let mut script = Script::running(json!({}), THREE);
-    script.stop(&[1]).write(&[2, 3]).stop(&[2, 3]).press(wipe(2));
-    script.start_with(&[1, 2], &[1, 2]).run(20_000).expect(json!({ "not": { "serving": 1 } }));
-    script.stop(&[1, 2]).start_with(THREE, THREE).write(THREE).play();
+    for has_lineage in [true, false] {
+        let mut script = Script::running(json!({}), THREE);
+        script.stop(&[1]).write(&[2, 3]).stop(&[2, 3]).press(wipe(2));
+        if !has_lineage {
+            script.operate(&[1], json!("delete-lineage"));
+        }
+
+        script.start_with(&[1, 2], &[1, 2]).run(20_000).expect(json!({ "not": { "serving": 1 } }));
+        script.stop(&[1, 2]).start_with(THREE, THREE).write(THREE).play();
+    }
 }
 
 #[test]

@@ -5,7 +5,7 @@
 //! * A restored backup has the znodes of the history that it comes from. So a restore records that it happened.
 
 use super::{Conflict, Lineage, OldestZnodes};
-use crate::collections::BTreeMap;
+use crate::collections::{BTreeMap, BTreeSet};
 use crate::config::Ensemble;
 use crate::id::{Epoch, ServerId, Zxid};
 use crate::rng::Rng;
@@ -69,8 +69,13 @@ impl DiskId {
 
 impl VotersDigest {
     pub(crate) fn of(ensemble: &Ensemble) -> VotersDigest {
+        VotersDigest::of_part(ensemble, &ensemble.voters().collect())
+    }
+
+    /// As if the ensemble had only these voters.
+    pub(crate) fn of_part(ensemble: &Ensemble, voters: &BTreeSet<ServerId>) -> VotersDigest {
         let mut digest = StateHash::new();
-        for voter in ensemble.voters() {
+        for voter in voters.iter().copied() {
             digest.word(voter.0.cast_unsigned());
             digest.word(ensemble.group(voter).unwrap_or(0).cast_unsigned());
             digest.word(ensemble.weight(voter).unwrap_or(1).into());
@@ -89,11 +94,6 @@ impl Restore {
 impl Identity {
     pub(crate) fn knows(&self, server: ServerId) -> bool {
         self.known.contains_key(&server)
-    }
-
-    /// The other members that this history has had.
-    pub(crate) fn members(&self) -> impl Iterator<Item = ServerId> {
-        self.known.keys().copied()
     }
 
     /// Whether this history has known the server of `other` with another disk than it has now.

@@ -16,6 +16,7 @@ use crate::config::Ensemble;
 use crate::id::{ServerId, Zxid};
 use crate::protocol_event::StandDown;
 use crate::time::Instant;
+use crate::wire::notification::ServerState;
 use crate::zab::election::ReceivedNotification;
 use crate::zab::peer_info::PeerInfo;
 use crate::zab::{Peer, PeerState, Role, StepContext};
@@ -74,9 +75,10 @@ impl PeerState {
         self.peers.get(&server).is_some_and(|info| info.list.is_some() || self.members.member(server).is_none())
     }
 
-    /// Whether a voter that has data was last seen with other voters.
+    /// Whether a voter that has data or a leader was last seen with other voters.
     pub(super) fn has_voter_with_other_list(&self) -> bool {
-        self.known_voters().any(|(_, info)| info.list.is_some() && info.lineage.last > Zxid::ZERO)
+        let takes_part = |info: &PeerInfo| info.lineage.last > Zxid::ZERO || info.state != ServerState::Looking;
+        self.known_voters().any(|(_, info)| info.list.is_some() && takes_part(info))
     }
 
     /// Whether `server` is an observer in its own list. It would acknowledge nothing for a leader that it has elected.

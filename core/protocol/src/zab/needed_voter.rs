@@ -80,13 +80,13 @@ impl PeerState {
     fn best_history(&self, voters: &BTreeSet<ServerId>) -> Option<(Epoch, Zxid)> {
         let mut best = None;
         for voter in voters.iter().copied().filter(|voter| self.members.committed.may_lead(*voter)) {
-            best = best.max(Some(self.history_of(voter)?));
+            best = best.max(Some(self.history_of(voter, voters)?));
         }
         best
     }
 
     /// The epoch and the end of the history of `voter`, if that is complete and the voter has no leader.
-    fn history_of(&self, voter: ServerId) -> Option<(Epoch, Zxid)> {
+    fn history_of(&self, voter: ServerId, with_data: &BTreeSet<ServerId>) -> Option<(Epoch, Zxid)> {
         let info = self.peers.get(&voter)?;
         if !info.is_fresh || info.state != ServerState::Looking || info.list.is_some() || info.conflict().is_some() {
             return None;
@@ -98,14 +98,11 @@ impl PeerState {
             return Some((vote.epoch, vote.zxid));
         }
 
-        let epoch = info.lineage.current?;
-        let has_same_voters = info.lineage.identity.voters == Some((epoch, VotersDigest::of(&self.members.committed)));
-        (has_same_voters || self.is_added_to(&info.lineage)).then_some((epoch, info.lineage.last))
-    }
-
-    /// Whether this server is new to a history, and all servers that have taken part in it are still listed.
-    fn is_added_to(&self, theirs: &Lineage) -> bool {
-        let is_new = self.lineage.as_ref().is_some_and(|own| !theirs.identity.knew_earlier_disk_of(&own.identity));
-        is_new && !self.recovering && theirs.identity.members().all(|server| self.members.member(server).is_some())
+        // If the empty voters were only just added, those with data have written the history by themselves.
+        let (epoch, recorded) = info.lineage.identity.voters?;
+        let members = &self.members.committed;
+        let has_same_voters =
+            recorded == VotersDigest::of(members) || recorded == VotersDigest::of_part(members, with_data);
+        (has_same_voters && info.lineage.current == Some(epoch)).then_some((epoch, info.lineage.last))
     }
 }

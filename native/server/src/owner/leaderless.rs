@@ -172,9 +172,9 @@ fn too_few(silent: &[ServerId], without_data: &[ServerId], longest_log: ServerId
     let step = match (silent, without_data) {
         ([], _) => {
             format!(
-                "If a server with data is missing from the server.N lines, list it again. Otherwise find the newest \
-                 data that is left, also on observers and damaged disks; server {longest_log} reports the longest log. \
-                 To continue with it, {RESTORE_STEPS}"
+                "If you have changed the members, go back to the old ones, and then change one voter at a time. \
+                 Otherwise find the newest data that is left, also on observers and damaged disks; server {longest_log} \
+                 reports the longest log. To continue with it, {RESTORE_STEPS}"
             )
         }
         (_, []) => format!("Start {}, or repair the connection to the election port there", named(silent)),
