@@ -533,3 +533,15 @@ fn a_new_server_drops_a_proposal_that_the_only_voter_has_lost_in_a_crash() {
         script.start(&[1]).run(3000).write(&[1, 2]).expect(json!({ "absent": { "at": "1,2", "path": "/x" } })).play();
     }
 }
+
+#[test]
+fn an_emptied_voter_does_not_elect_the_other_of_two_if_an_observer_has_more() {
+    let two_and_observer = json!({ "configure": { "voters": [1, 2], "observers": [3] } });
+    let mut script = Script::new(json!({}));
+    script.operate(THREE, two_and_observer.clone()).start(THREE).write(THREE);
+    script.stop(&[2, 3]).press(wipe(2)).start(&[2]).write(&[1, 2]).start(&[3]).write(THREE);
+
+    script.stop(THREE).start_with(&[2, 3], THREE).write(&[2, 3]).run(6000).stop(&[2, 3]).press(wipe(2));
+    script.operate(THREE, two_and_observer).start(&[1, 2]).start(&[3]).run(20_000);
+    script.expect(json!({ "not": { "serving": 1 } })).play();
+}

@@ -11,12 +11,32 @@ use crate::config::Ensemble;
 use crate::disk_integrity::DiskIntegrity;
 use crate::id::{Epoch, ServerId, Zxid};
 use crate::lineage::{Lineage, VotersDigest};
+use crate::time::Instant;
 use crate::wire::notification::ServerState;
-use crate::zab::PeerState;
+use crate::zab::{Peer, PeerState};
 
 /// Whether the voters may split into two parts of which neither is a quorum.
 fn can_tie(ensemble: &Ensemble) -> bool {
     ensemble.voters().count().is_multiple_of(2) || ensemble.voters().any(|voter| ensemble.weight(voter).is_some())
+}
+
+impl Peer {
+    /// Returns whether this server has just got its vote back. Running observers get the time to show their data first.
+    pub(super) fn review_lost_vote(&mut self, now: Instant) -> bool {
+        let state = &mut self.state;
+        if !state.integrity.is_lost() {
+            return false;
+        }
+
+        let is_unheard = |id: ServerId| !state.members.is_voter(id) && !state.peers.contains_key(&id);
+        if state.members.committed.members().any(|(id, _)| is_unheard(id)) {
+            let since = *self.doubts.awaits_observers_since.get_or_insert(now);
+            if now.since(since) < state.config.silence_limit() {
+                return false;
+            }
+        }
+        state.regain_needed_vote()
+    }
 }
 
 impl PeerState {
@@ -49,7 +69,7 @@ impl PeerState {
     }
 
     /// Gives this server its vote back if it is needed, and all other voters have answered. Returns whether it does.
-    pub(super) fn regain_needed_vote(&mut self) -> bool {
+    fn regain_needed_vote(&mut self) -> bool {
         let DiskIntegrity::Lost { known } = self.integrity else { return false };
         if !self.edition.records_identity() || self.has_open_change() {
             return false;
@@ -61,8 +81,9 @@ impl PeerState {
             return false;
         }
 
-        // If they have less than this server remembers, their disks may be old copies.
-        let remembered = known.max(self.history.last());
+        // If they have less than this server or an observer remembers, their disks may be old copies.
+        let committed = self.peers.values().map(|info| info.lineage.committed).filter(|zxid| zxid.counter() != 0);
+        let remembered = committed.fold(known.max(self.history.last()), Zxid::max);
         let has_all = |(_, last): &(Epoch, Zxid)| *last > Zxid::ZERO && *last >= remembered;
         let Some(best) = self.best_history(&with_data).filter(has_all) else { return false };
 

@@ -16,7 +16,7 @@ impl Peer {
         self.require_fresh(received, cx)?;
         self.answer_inquiry(from, notification, cx)?;
         self.adopt_newer_config(received, cx)?;
-        if self.state.regain_needed_vote() {
+        if self.review_lost_vote(cx.now.mono) {
             return self.restart_with(received, cx);
         }
 
