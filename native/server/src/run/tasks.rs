@@ -95,10 +95,12 @@ pub async fn store_journal(context: Arc<ServerContext>) -> Result<(), FileError>
     writing.await.unwrap_or(Ok(()))
 }
 
-/// Stores the addresses of the members.
+/// Stores the addresses of the other members.
 pub(super) async fn store_hosts(context: Arc<ServerContext>) {
     let hosts = || {
-        let lines = reachable_lines(&context.members.lock(), &context.cfg.servers);
+        let mut lines = reachable_lines(&context.members.lock(), &context.cfg.servers);
+        // A server would listen on its old address for good.
+        lines.remove(&context.cfg.id);
         lines.into_values().map(|line| line.host).collect()
     };
     if !context.cfg.standalone {
