@@ -545,3 +545,15 @@ fn an_emptied_voter_does_not_elect_the_other_of_two_if_an_observer_has_more() {
     script.operate(THREE, two_and_observer).start(&[1, 2]).start(&[3]).run(20_000);
     script.expect(json!({ "not": { "serving": 1 } })).play();
 }
+
+#[test]
+fn two_of_four_voters_get_their_data_back_after_a_growth_by_restarts() {
+    for order in [[4, 3, 2, 1], [4, 1, 2, 3]] {
+        let mut script = Script::running(json!({}), THREE);
+        script.start_with(&order[..1], FOUR).write(FOUR);
+        for server in &order[1..] {
+            script.stop(&[*server]).start_with(&[*server], FOUR).write(FOUR);
+        }
+        script.stop(&[1, 2]).press(wipe(1)).press(wipe(2)).start(&[1, 2]).write(FOUR).play();
+    }
+}

@@ -132,6 +132,9 @@ impl Peer {
     pub(super) fn on_member_list(&mut self, received: &ReceivedNotification, cx: &mut StepContext<'_>) {
         if self.state.has_voter_with_other_list() {
             self.state.forget_voters();
+        } else if self.is_established() && self.state.members.is_voter(received.from) {
+            // This may be the last restart of a change, which needs no election.
+            self.state.record_voters();
         }
 
         let is_news = self.state.shorter_lists().any(|(id, ..)| id == received.from);
