@@ -169,7 +169,12 @@ fn too_few(silent: &[ServerId], without_data: &[ServerId], longest_log: ServerId
         facts.push(format!("{} can't vote because of lost or missing data", named(without_data)));
     }
 
+    let others_have_all = !ensemble.has_quorum(&without_data.iter().copied().collect());
     let step = match (silent, without_data) {
+        ([], _) if others_have_all && without_data.contains(&longest_log) => format!(
+            "Unless their disks are old copies or the members have changed, the other voters have every confirmed \
+             write. Stop server {longest_log}, move its version-2 away and start it"
+        ),
         ([], _) => {
             format!(
                 "If you have changed the members, go back to the old ones, and then change one voter at a time. \
@@ -220,5 +225,8 @@ mod tests {
         let all_run = too_few(&[], &[two, last], one, &three);
         assert!(all_run.contains("server 1 reports the longest log. To continue with it, stop all servers"));
         assert!(!all_run.contains("Start"));
+
+        let pair = Ensemble::new((1..=2).map(member).collect());
+        assert!(too_few(&[], &[two], two, &pair).ends_with("Stop server 2, move its version-2 away and start it"));
     }
 }
