@@ -557,3 +557,11 @@ fn two_of_four_voters_get_their_data_back_after_a_growth_by_restarts() {
         script.stop(&[1, 2]).press(wipe(1)).press(wipe(2)).start(&[1, 2]).write(FOUR).play();
     }
 }
+
+#[test]
+fn a_server_that_has_always_had_too_short_a_list_is_not_elected_by_an_emptied_voter() {
+    let mut script = Script::new(json!({}));
+    script.start_with(&[2, 3], THREE).start_with(&[1], &[1, 2]).write(THREE).run(6000);
+    script.stop(&[1]).write(&[2, 3]).stop(&[2, 3]).press(wipe(2));
+    script.start_with(&[1, 2], &[1, 2]).run(20_000).expect(json!({ "not": { "serving": 1 } })).play();
+}

@@ -16,7 +16,6 @@ use crate::config::Ensemble;
 use crate::id::{ServerId, Zxid};
 use crate::protocol_event::StandDown;
 use crate::time::Instant;
-use crate::wire::notification::ServerState;
 use crate::zab::election::ReceivedNotification;
 use crate::zab::peer_info::PeerInfo;
 use crate::zab::{Peer, PeerState, Role, StepContext};
@@ -75,10 +74,9 @@ impl PeerState {
         self.peers.get(&server).is_some_and(|info| info.list.is_some() || self.members.member(server).is_none())
     }
 
-    /// Whether a voter that has data or a leader was last seen with other voters.
-    pub(super) fn has_voter_with_other_list(&self) -> bool {
-        let takes_part = |info: &PeerInfo| info.lineage.last > Zxid::ZERO || info.state != ServerState::Looking;
-        self.known_voters().any(|(_, info)| info.list.is_some() && takes_part(info))
+    /// The voters that were last seen with other voters than this server has.
+    pub(super) fn voters_with_other_lists(&self) -> impl Iterator<Item = &PeerInfo> {
+        self.known_voters().map(|(_, info)| info).filter(|info| info.list.is_some())
     }
 
     /// Whether `server` is an observer in its own list. It would acknowledge nothing for a leader that it has elected.
@@ -130,7 +128,8 @@ impl Peer {
     /// Leaves a leader that the sender can't follow. Otherwise the sender would fall behind, and later form a quorum of
     /// its shorter list without the last transactions.
     pub(super) fn on_member_list(&mut self, received: &ReceivedNotification, cx: &mut StepContext<'_>) {
-        if self.state.has_voter_with_other_list() {
+        // An emptied server with a wrong list can commit nothing.
+        if self.state.voters_with_other_lists().any(|info| info.lineage.last > Zxid::ZERO) {
             self.state.forget_voters();
         } else if self.is_established() && self.state.members.is_voter(received.from) {
             // This may be the last restart of a change, which needs no election.

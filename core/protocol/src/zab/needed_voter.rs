@@ -46,7 +46,7 @@ impl PeerState {
         let is_useful = self.edition.records_identity() && can_tie(members);
         let voters = (self.current, VotersDigest::of(members));
 
-        let is_certain = !self.has_open_change() && !self.has_voter_with_other_list();
+        let is_certain = !self.has_open_change() && self.voters_with_other_lists().next().is_none();
         self.set_voters((is_useful && is_certain).then_some(voters));
     }
 
