@@ -140,6 +140,7 @@ impl Peer {
         // After a crash between writing an epoch's history and writing the epoch, the log is ahead of both epoch files.
         let accepted = accepted.max(current).max(history.last().epoch());
         let proposed = config.proposed.clone().filter(|_| config.reconfig.is_enabled());
+        let misses_its_disk = integrity.is_lost() && history.last() == Zxid::ZERO;
         let state = PeerState {
             members: Membership { committed: config.ensemble.clone(), proposed },
             config,
@@ -149,6 +150,7 @@ impl Peer {
             history,
             integrity,
             recovering: integrity.is_incomplete(),
+            misses_its_disk,
             recovered_at: None,
             last_lsn: Lsn(0),
             synced: Lsn(0),

@@ -24,7 +24,8 @@ impl Peer {
     /// Returns whether this server has just got its vote back. Running observers get the time to show their data first.
     pub(super) fn review_lost_vote(&mut self, now: Instant) -> bool {
         let state = &mut self.state;
-        if !state.integrity.is_lost() {
+        // Damaged files, or a disk that `db.autocreate=false` expects, may still have data that nobody else has.
+        if !state.integrity.is_lost() || state.recovering || state.misses_its_disk {
             return false;
         }
 
@@ -93,7 +94,7 @@ impl PeerState {
     }
 
     fn has_no_data(&self, voter: ServerId) -> bool {
-        let is_without = |lineage: &Lineage| lineage.has_disk_id() && (lineage.current.is_none() || lineage.is_blank());
+        let is_without = |lineage: &Lineage| lineage.has_disk_id() && lineage.is_blank() && lineage.epochs.is_empty();
         voter == self.config.id || self.peers.get(&voter).is_some_and(|info| is_without(&info.lineage))
     }
 

@@ -119,6 +119,9 @@ pub struct PeerState {
     pub integrity: DiskIntegrity,
     /// The disk is marked as having lost data, until the recovery from a leader is complete.
     pub(super) recovering: bool,
+    /// It started without any data, and its driver says that there should be some.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "core::ops::Not::not"))]
+    pub(super) misses_its_disk: bool,
     /// The recovery is complete when this storage effect is durable.
     pub(super) recovered_at: Option<Lsn>,
     /// The last storage effect that was requested.

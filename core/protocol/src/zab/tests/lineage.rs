@@ -226,3 +226,20 @@ fn later_commits_on_a_voter_without_weight_are_named_as_the_reason() {
     one.hear(3, told(Looking, 1, "log=100000009,100000009 current=1 epoch=1,a,0,0", 3));
     assert_eq!(one.peer.why_no_leader(one.now), Some(NoLeader::WithoutWeight(ServerId(3))));
 }
+
+#[test]
+fn one_of_two_voters_stays_without_a_vote_if_its_disk_may_come_back() {
+    for (integrity, has_vote) in [
+        (DiskIntegrity::Empty, true),
+        (DiskIntegrity::Lost { known: Zxid::ZERO }, false),
+        (DiskIntegrity::lost(z(1, 1)), false),
+    ] {
+        let mut one = start(ME, 2, &[]);
+        let PeerState { config, history, current, edition, .. } = one.peer.state.clone();
+        one.peer = Peer::new(config, (current, current), history, integrity, edition);
+        one.peer.begin(None, 1, Now { mono: one.now, wall_ms: 0 }, &mut Effects::new(), &mut one.state_machine);
+
+        one.hear(1, told(Looking, 1, OWN, 2));
+        assert_eq!(one.peer.state.has_vote(), has_vote, "{integrity:?}");
+    }
+}
