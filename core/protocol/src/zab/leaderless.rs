@@ -152,7 +152,11 @@ impl Peer {
             // An observer may have more than all voters.
             let members = state.members.committed.members().map(|(id, _)| id);
             let heard = members.filter_map(|id| Some((state.heard(id, now)?.lineage.last, id)));
-            let longest_log = heard.max().filter(|(end, _)| *end > log(&longest_log)).map_or(longest_log, |(_, id)| id);
+            let longest_log = heard
+                .chain([(own_end, me)])
+                .max()
+                .filter(|(end, _)| *end > log(&longest_log))
+                .map_or(longest_log, |(_, id)| id);
             return Some(NoLeader::TooFewVoters {
                 silent,
                 without_data: without_data.into_iter().collect(),

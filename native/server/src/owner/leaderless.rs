@@ -16,6 +16,9 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// How often the same cause is repeated.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
+/// The step that loses nothing, for a server that lacks data.
+const PUT_BACK: &str = "If a disk was not mounted or files were moved, put them back and delete zebu.damage";
+
 /// Since when a server has been looking for a leader.
 #[derive(Debug, Default)]
 pub struct Leaderless {
@@ -172,12 +175,12 @@ fn too_few(silent: &[ServerId], without_data: &[ServerId], longest_log: ServerId
     let others_have_all = !ensemble.has_quorum(&without_data.iter().copied().collect());
     let step = match (silent, without_data) {
         ([], _) if others_have_all && without_data.contains(&longest_log) => format!(
-            "Unless their disks are old copies or the members have changed, the other voters have every confirmed \
-             write. Stop server {longest_log}, move its version-2 away and start it"
+            "{PUT_BACK}. Otherwise, only if server {longest_log} has never served without the other voters and none of \
+             them has an old copy of its disk: stop server {longest_log}, move its version-2 away and start it"
         ),
         ([], _) => {
             format!(
-                "If you have changed the members, go back to the old ones, and then change one voter at a time. \
+                "{PUT_BACK}. If you have changed the members, go back to the old ones, and change one voter at a time. \
                  Otherwise find the newest data that is left, also on observers and damaged disks; server {longest_log} \
                  reports the longest log. To continue with it, {RESTORE_STEPS}"
             )
@@ -227,6 +230,6 @@ mod tests {
         assert!(!all_run.contains("Start"));
 
         let pair = Ensemble::new((1..=2).map(member).collect());
-        assert!(too_few(&[], &[two], two, &pair).ends_with("Stop server 2, move its version-2 away and start it"));
+        assert!(too_few(&[], &[two], two, &pair).ends_with("stop server 2, move its version-2 away and start it"));
     }
 }
