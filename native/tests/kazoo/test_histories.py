@@ -81,6 +81,22 @@ class Histories(EnsembleTest):
         ensemble[3].start()
         self.assert_serves(ensemble[3], "both", "quorum")
 
+    def test_a_survivor_that_ran_alone_without_a_write_leads_empty_servers(self):
+        ensemble = self.new()
+        self.write(ensemble[3], "/both")
+        for server in ensemble.servers.values():
+            server.stop()
+        self.start_third_alone()
+        wait_for("it serves alone", ensemble[3].mode)
+        ensemble[3].stop()
+
+        ensemble.configure(ensemble[3], {})
+        ensemble[3].start()
+        for server in (ensemble[1], ensemble[2]):
+            shutil.rmtree(server.folder / "version-2")
+            server.start()
+        self.assert_serves(ensemble[3], "both")
+
     def test_a_foreign_snapshot_without_a_lineage_stays_out(self):
         other = self.new(snapCount=50)
         self.write(other[3], "/foreign", 400)

@@ -133,7 +133,7 @@ impl Lineage {
         self.identity.knows(server)
     }
 
-    /// Forgets that a member has run alone, if it has written nothing there. `accepted` and `last` are from its disk.
+    /// Forgets the epochs that a member has led alone, if it has written nothing there. `accepted` and `last` are from its disk.
     ///
     /// Returns the accepted and the current epoch to go back to. That is safe: it has promised the later ones only to itself.
     pub fn undo_time_alone(&mut self, accepted: Epoch, last: Zxid) -> Option<(Epoch, Epoch)> {
@@ -142,7 +142,7 @@ impl Lineage {
             return None;
         }
 
-        self.identity.departure = None;
+        // The departure stays: the operator may have meant this data to be the only copy.
         self.led_alone = None;
         self.committed = departure.committed;
         self.oldest = OldestZnodes::default();

@@ -270,7 +270,7 @@ impl Lineage {
         let is_alone = epoch == Epoch(0) || self.epochs.get(&epoch).is_some_and(|start| start.alone);
         self.current.is_some()
             && self.last > Zxid::ZERO
-            && (is_alone || self.led_alone.is_some() || self.is_just_restored())
+            && (is_alone || self.led_alone.is_some() || self.identity.departure.is_some() || self.is_just_restored())
     }
 }
 

@@ -27,9 +27,7 @@ impl PeerState {
         }
 
         if own.led_alone.is_none() {
-            let leaves = own.identity.was_replicated && self.members.voters().len() == 1 && self.is_voter();
-            let departure = Departure { accepted: self.accepted, current: self.current, committed: own.committed };
-            own.identity.departure = leaves.then_some(departure);
+            self.record_departure(&mut own);
         }
 
         let me = self.config.id;
@@ -38,6 +36,17 @@ impl PeerState {
             self.lineage_version += 1;
         }
         self.lineage = Some(own);
+    }
+
+    /// Notes where a former member stands if it is started alone. An earlier note ends with the next promise.
+    fn record_departure(&self, own: &mut Lineage) {
+        let is_alone = self.members.voters().len() == 1 && self.is_voter() && !self.config.reconfig.is_enabled();
+        if is_alone && own.identity.was_replicated {
+            let departure = Departure { accepted: self.accepted, current: self.current, committed: own.committed };
+            own.identity.departure = Some(departure);
+        } else {
+            own.identity.departure.take_if(|departure| departure.accepted != self.accepted);
+        }
     }
 
     fn take_over_stored(&self, own: &mut Lineage, mut stored: Lineage) {
@@ -148,9 +157,14 @@ impl PeerState {
 
     /// This server takes part in the epoch of another leader, or of several voters. It is not the only voter any more.
     pub(super) fn record_company(&mut self) {
-        let is_news = |own: &Lineage| own.led_alone.is_some() || !own.identity.was_replicated;
+        let is_news =
+            |own: &Lineage| own.led_alone.is_some() || own.identity.departure.is_some() || !own.identity.was_replicated;
         if self.edition.records_identity() && self.lineage.as_ref().is_some_and(is_news) {
-            self.change_lineage(|lineage| (lineage.led_alone, lineage.identity.was_replicated) = (None, true));
+            self.change_lineage(|lineage| {
+                lineage.led_alone = None;
+                lineage.identity.departure = None;
+                lineage.identity.was_replicated = true;
+            });
         }
     }
 
