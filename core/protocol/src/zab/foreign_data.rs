@@ -23,6 +23,12 @@ impl PeerState {
         self.peers.get(&server).is_some_and(|info| info.conflict().is_some())
     }
 
+    /// Whether data began differently from that of a voter. An empty server has none of its own to compare.
+    pub(super) fn is_unrelated_to_voters(&self, lineage: &Lineage) -> bool {
+        self.known_voters()
+            .any(|(_, voter)| matches!(voter.lineage.relation_to(lineage), Relation::Foreign(Conflict::Different(_))))
+    }
+
     /// Whether `leader` has shown what it knows of its history, and that doesn't conflict. Its vote may have come through
     /// a server that can't tell.
     pub(super) fn may_follow(&self, leader: ServerId) -> bool {

@@ -1,7 +1,7 @@
 //! Why a server has no leader, as far as the other voters have told it.
 
 use crate::collections::BTreeSet;
-use crate::id::ServerId;
+use crate::id::{ServerId, Zxid};
 use crate::lineage::{Conflict, Relation};
 use crate::time::Instant;
 use crate::wire::notification::ServerState;
@@ -133,6 +133,19 @@ impl Peer {
         Some(NoLeader::Histories { servers, conflict, silent, without_data })
     }
 
+    /// An observer may have more than all voters.
+    fn longest_observer_log(&self, now: Instant) -> Option<(Zxid, ServerId)> {
+        let (state, own) = (&self.state, self.state.present_lineage()?);
+        let heard = state.all_heard(now).map(|(id, info)| (id, &info.lineage));
+
+        heard
+            .chain([(state.config.id, &own)])
+            .filter(|(id, _)| state.members.member(*id).is_some() && !state.members.is_voter(*id))
+            .filter(|(_, lineage)| !state.is_unrelated_to_voters(lineage))
+            .map(|(id, lineage)| (lineage.last, id))
+            .max()
+    }
+
     fn missing_voters(&self, now: Instant) -> Option<NoLeader> {
         let (state, me) = (&self.state, self.state.config.id);
         let info = |voter: &ServerId| self.reached(*voter, now);
@@ -149,14 +162,8 @@ impl Peer {
         let (usable, without_data): (BTreeSet<_>, BTreeSet<_>) = reached.iter().partition(|voter| has_data(voter));
         let longest_log = reached.iter().copied().max_by_key(log).unwrap_or(me);
         if !state.members.has_quorum(&usable) {
-            // An observer may have more than all voters.
-            let members = state.members.committed.members().map(|(id, _)| id);
-            let heard = members.filter_map(|id| Some((state.heard(id, now)?.lineage.last, id)));
-            let longest_log = heard
-                .chain([(own_end, me)])
-                .max()
-                .filter(|(end, _)| *end > log(&longest_log))
-                .map_or(longest_log, |(_, id)| id);
+            let further = self.longest_observer_log(now).filter(|(end, _)| *end > log(&longest_log));
+            let longest_log = further.map_or(longest_log, |(_, observer)| observer);
             return Some(NoLeader::TooFewVoters {
                 silent,
                 without_data: without_data.into_iter().collect(),

@@ -83,7 +83,11 @@ impl PeerState {
         }
 
         // If they have less than this server or an observer remembers, their disks may be old copies.
-        let committed = self.peers.values().map(|info| info.lineage.committed).filter(|zxid| zxid.counter() != 0);
+        let related = self
+            .peers
+            .iter()
+            .filter(|(id, info)| members.is_voter(**id) || !self.is_unrelated_to_voters(&info.lineage));
+        let committed = related.map(|(_, info)| info.lineage.committed).filter(|zxid| zxid.counter() != 0);
         let remembered = committed.fold(known.max(self.history.last()), Zxid::max);
         let has_all = |(_, last): &(Epoch, Zxid)| *last > Zxid::ZERO && *last >= remembered;
         let Some(best) = self.best_history(&with_data).filter(has_all) else { return false };

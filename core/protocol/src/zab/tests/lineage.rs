@@ -243,3 +243,14 @@ fn one_of_two_voters_stays_without_a_vote_if_its_disk_may_come_back() {
         assert_eq!(one.peer.state.has_vote(), has_vote, "{integrity:?}");
     }
 }
+
+#[test]
+fn an_observer_of_another_ensemble_is_not_named_for_its_longer_log() {
+    let mut one = TestPeer::start(ME, Zxid::ZERO, &[]);
+    one.peer.state.integrity = DiskIntegrity::Empty;
+    one.hear(1, told(Looking, 1, OWN, 3));
+    one.hear(4, told(Looking, 4, "log=100000009,100000009 current=1 epoch=1,f,0,0", 3));
+
+    let why = one.peer.why_no_leader(one.now);
+    assert!(matches!(why, Some(NoLeader::TooFewVoters { longest_log: ServerId(1), .. })), "{why:?}");
+}
