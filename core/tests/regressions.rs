@@ -473,6 +473,17 @@ fn a_disk_that_was_slow_and_then_hangs_does_not_cost_init_limit() {
 }
 
 #[test]
+fn a_silent_leader_and_a_successor_with_a_hung_disk_each_cost_sync_limit() {
+    let mut script = Script::running(json!({ "tick_ms": 2000, "sync_limit": 5, "init_limit": 300 }), FIVE);
+    script.stop(FIVE).press(json!({ "restart": "1,2,3,4,5" })).until(json!({ "serving": "1,2,3,4,5" }));
+    script.press(json!({ "disk-delay": { "server": 4, "ms": 600_000 } }));
+    script.press(json!({ "cut": { "from": 5, "to": "1,2,3,4", "both": true } }));
+
+    script.run(14_000).expect(json!({ "state": { "at": 4, "is": "leading" } }));
+    script.run(10_000).expect(json!({ "serving": "1,2,3" })).play();
+}
+
+#[test]
 fn one_server_with_reconfiguration_grows_to_three_by_its_files() {
     let mut script = Script::running(json!({ "reconfig": true }), &[1]);
     script.stop(&[1]).start_with(&[1], THREE).start_with(&[2, 3], THREE).write(THREE).play();

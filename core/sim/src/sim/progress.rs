@@ -48,6 +48,14 @@ impl World {
         process.server.as_ref()?.peer().why_no_leader(process.clock.local(self.now))
     }
 
+    /// The time that hung disks add to an election. A hung disk only shows once its server is elected and has to write.
+    pub(super) fn hung_disk_time(&self) -> Duration {
+        let sync_time = Duration::from_millis(self.spec.tick_ms.into()) * self.spec.sync_limit;
+        let is_candidate =
+            |id| self.processes.running_server(id).is_some_and(|server| server.peer().state().is_eligible());
+        self.processes.iter().filter(|process| process.disk.hangs && is_candidate(process.id)).map(|_| sync_time).sum()
+    }
+
     /// The members that all servers will have, once those with an older list have restarted.
     pub(super) fn final_members(&self) -> Membership {
         if self.spec.reconfig { self.members() } else { Membership { committed: self.spec.ensemble(), proposed: None } }

@@ -356,12 +356,13 @@ impl SweepDriver {
 
     fn wait_for_leader(&mut self, world: &World) {
         self.phase = Phase::PartialLinks(world.members().committed.version());
-        self.next = Some(world.now() + world.spec.election_bound());
+        self.next = Some(world.now() + world.spec.election_bound() + world.hung_disk_time());
     }
 
     fn check_leader(&self, world: &mut World) {
         if let Some(server) = world.possible_leader().filter(|_| world.committing_leader().is_none()) {
-            let (within, state) = (world.spec.election_bound().as_millis(), world.summary());
+            let within = (world.spec.election_bound() + world.hung_disk_time()).as_millis();
+            let state = world.summary();
             let why = format!("{within} ms after the last cut, nobody leads, though server {server} could: {state}");
             world.violate(Rule::Progress, why);
         }
@@ -400,7 +401,7 @@ impl SweepDriver {
 
     fn begin_recovery(&mut self, world: &mut World, phase: Phase) {
         self.phase = phase;
-        self.end = world.now() + bound(world.spec());
+        self.end = world.now() + bound(world.spec()) + world.hung_disk_time();
         self.next = Some(world.now() + POLL);
         let any = ServerId(1 + (self.seed % u64::from(world.spec.servers.max(1))) as i64);
         let server = self.repaired().and_then(|quorum| quorum.first().copied()).unwrap_or(any);
@@ -436,7 +437,8 @@ impl SweepDriver {
             };
             let what =
                 self.repaired().map_or_else(|| String::from("everything"), |quorum| format!("a quorum ({quorum:?})"));
-            let (within, state) = (bound(world.spec()).as_millis(), world.summary());
+            let within = (bound(world.spec()) + world.hung_disk_time()).as_millis();
+            let state = world.summary();
             world.violate(Rule::Progress, format!("{within} ms after {what} was repaired, {answered}: {state}"));
         }
         false
