@@ -490,6 +490,25 @@ fn one_server_with_reconfiguration_grows_to_three_by_its_files() {
 }
 
 #[test]
+fn a_former_member_with_reconfiguration_grows_again_by_its_files() {
+    for (is_by_files, restarts) in [(true, false), (true, true), (false, false), (false, true)] {
+        let mut script = Script::running(json!({ "reconfig": true }), THREE);
+        if is_by_files {
+            script.stop(THREE).start_with(&[3], &[3]);
+        } else {
+            script.operate(&[3], json!({ "reconfig": { "voters": [3] } }));
+            script.until(json!({ "members": { "at": 3, "voters": [3] } })).stop(&[1, 2]);
+        }
+        if restarts {
+            script.stop(&[3]).start(&[3]);
+        }
+
+        script.write(&[3]).stop(&[3]).press(wipe(1)).press(wipe(2));
+        script.start_with(&[3], THREE).start_with(&[1, 2], THREE).write(THREE).play();
+    }
+}
+
+#[test]
 fn a_server_that_was_joined_within_its_epoch_is_not_the_only_copy() {
     let mut script = Script::running(json!({ "reconfig": true }), &[1]);
     script.start_with(&[2], &[1, 2]).start_with(&[3], &[1, 3]).write(THREE);

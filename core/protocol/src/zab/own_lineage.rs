@@ -148,7 +148,22 @@ impl PeerState {
                     earlier.alone = true;
                 }
             });
+        } else {
+            self.record_last_voter();
         }
+    }
+
+    /// With reconfiguration, a former member may become the only voter at any time.
+    pub(super) fn record_last_voter(&mut self) {
+        let is_alone = self.members.voters().len() == 1 && self.is_voter();
+        if !is_alone || !self.config.reconfig.is_enabled() || !self.was_replicated() {
+            return;
+        }
+
+        let (accepted, current) = (self.accepted, self.current);
+        self.change_lineage(|lineage| {
+            lineage.identity.departure = Some(Departure { accepted, current, committed: lineage.committed });
+        });
     }
 
     fn was_replicated(&self) -> bool {

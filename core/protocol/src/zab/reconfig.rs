@@ -157,6 +157,7 @@ impl PeerState {
         self.members.proposed = self.members.proposed.take().filter(|e| !is_first(e) && e.version() > next.version());
         self.members.committed = next;
         self.record_voters();
+        self.record_last_voter();
         self.store_config(cx.fx);
         self.notify_state_machine(cx);
         true
