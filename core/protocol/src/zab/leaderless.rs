@@ -103,7 +103,7 @@ impl Peer {
         // Apache's server shows its epoch only while it votes for itself.
         let has_lost_data =
             |voter: &ServerId| lineage(voter).is_some_and(|lineage| lineage.current.is_none() && lineage.has_disk_id());
-        let (without_data, usable): (Vec<_>, Vec<_>) = heard.into_iter().partition(has_lost_data);
+        let (without_data, usable): (Vec<_>, Vec<_>) = heard.iter().copied().partition(has_lost_data);
         let conflict = |one: &ServerId, other: &ServerId| {
             // Of its own conflicts, this server knows more than the lineages show.
             if [*one, *other].contains(&state.config.id) {
@@ -128,7 +128,7 @@ impl Peer {
         if usable.iter().any(|one| state.members.has_quorum(&allies(one))) {
             return None;
         }
-        let mut pairs = usable.iter().flat_map(|one| usable.iter().map(move |other| (one, other)));
+        let mut pairs = heard.iter().flat_map(|one| heard.iter().map(move |other| (one, other)));
         let (servers, conflict) = pairs.find_map(|(one, other)| Some(((*one, *other), conflict(one, other)?)))?;
         Some(NoLeader::Histories { servers, conflict, silent, without_data })
     }

@@ -254,3 +254,12 @@ fn an_observer_of_another_ensemble_is_not_named_for_its_longer_log() {
     let why = one.peer.why_no_leader(one.now);
     assert!(matches!(why, Some(NoLeader::TooFewVoters { longest_log: ServerId(1), .. })), "{why:?}");
 }
+
+#[test]
+fn a_damaged_voter_with_another_history_is_not_called_unreachable() {
+    let mut one = with_data(1, 2);
+    one.hear(2, told(Looking, 2, "log=0,100000009 epoch=1,f,0,0 disk=2,1", 2));
+
+    let why = one.peer.why_no_leader(one.now);
+    assert!(matches!(why, Some(NoLeader::Histories { servers: (ServerId(1), ServerId(2)), .. })), "{why:?}");
+}
