@@ -20,6 +20,8 @@ pub enum NoLeader {
         silent: Vec<ServerId>,
         /// Voters that have lost data or have an empty disk. This server may be one of them.
         without_data: Vec<ServerId>,
+        /// Those of them that still have files.
+        damaged: Vec<ServerId>,
         /// The longest log among this server and the members that it hears.
         longest_log: ServerId,
     },
@@ -166,6 +168,7 @@ impl Peer {
             let longest_log = further.map_or(longest_log, |(_, observer)| observer);
             return Some(NoLeader::TooFewVoters {
                 silent,
+                damaged: without_data.iter().copied().filter(|voter| log(voter) > Zxid::ZERO).collect(),
                 without_data: without_data.into_iter().collect(),
                 longest_log,
             });

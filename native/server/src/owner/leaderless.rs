@@ -101,8 +101,8 @@ fn explain(why: &NoLeader, peer: &Peer) -> Option<String> {
                 named(without_data)
             ))
         }
-        NoLeader::TooFewVoters { silent, without_data, longest_log, .. } => {
-            Some(too_few(silent, without_data, *longest_log, &peer.members().committed))
+        NoLeader::TooFewVoters { silent, without_data, damaged, longest_log, .. } => {
+            Some(too_few(silent, without_data, damaged, *longest_log, &peer.members().committed))
         }
         NoLeader::LongerLog(server) => Some(format!(
             "server {server} has a longer log than this server, so it can't follow it, and it reaches too few voters to \
@@ -163,7 +163,13 @@ fn other_list(peer: &Peer) -> Option<String> {
     ))
 }
 
-fn too_few(silent: &[ServerId], without_data: &[ServerId], longest_log: ServerId, ensemble: &Ensemble) -> String {
+fn too_few(
+    silent: &[ServerId],
+    without_data: &[ServerId],
+    damaged: &[ServerId],
+    longest_log: ServerId,
+    ensemble: &Ensemble,
+) -> String {
     let mut facts = Vec::new();
     if !silent.is_empty() {
         facts.push(format!("{} can't be reached", named(silent)));
@@ -174,9 +180,10 @@ fn too_few(silent: &[ServerId], without_data: &[ServerId], longest_log: ServerId
 
     let others_have_all = !ensemble.has_quorum(&without_data.iter().copied().collect());
     let step = match (silent, without_data) {
-        ([], _) if others_have_all && without_data.contains(&longest_log) => format!(
-            "{PUT_BACK}. Otherwise, only if server {longest_log} has never served without the other voters and none of \
-             them has an old copy of its disk: stop server {longest_log}, move its version-2 away and start it"
+        ([], _) if others_have_all && !damaged.is_empty() && ensemble.is_voter(longest_log) => format!(
+            "{PUT_BACK}. Otherwise, only if {damaged} never served without the other voters and none of those has an \
+             old copy of its disk: stop {damaged}, move version-2 away there and start again",
+            damaged = named(damaged)
         ),
         ([], _) => {
             format!(
@@ -216,20 +223,23 @@ mod tests {
         let [one, two, last] = [1, 2, 3].map(ServerId);
 
         assert_eq!(
-            too_few(&[two, last], &[], one, &three),
+            too_few(&[two, last], &[], &[], one, &three),
             "a leader needs 2 of 3 voters, but servers 2, 3 can't be reached. Start servers 2, 3, or repair the \
              connection to the election port there"
         );
         assert!(
-            too_few(&[last], &[two], one, &three)
+            too_few(&[last], &[two], &[], one, &three)
                 .contains("server 2 can't vote because of lost or missing data. Start server 3.")
         );
 
-        let all_run = too_few(&[], &[two, last], one, &three);
+        let all_run = too_few(&[], &[two, last], &[], one, &three);
         assert!(all_run.contains("server 1 reports the longest log. To continue with it, stop all servers"));
         assert!(!all_run.contains("Start"));
 
         let pair = Ensemble::new((1..=2).map(member).collect());
-        assert!(too_few(&[], &[two], two, &pair).ends_with("stop server 2, move its version-2 away and start it"));
+        for longest_log in [one, two] {
+            let text = too_few(&[], &[two], &[two], longest_log, &pair);
+            assert!(text.ends_with("stop server 2, move version-2 away there and start again"), "{text}");
+        }
     }
 }
