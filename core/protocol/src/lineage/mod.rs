@@ -248,7 +248,8 @@ impl Lineage {
 
     /// The last epoch of a server that has always been alone, and has never had a transaction.
     pub fn unused_until(&self) -> Option<Epoch> {
-        self.led_alone.filter(|_| self.last == Zxid::ZERO && !self.identity.was_replicated)
+        let is_unused = self.last == Zxid::ZERO && !self.identity.was_replicated;
+        if is_unused { self.led_alone } else { None }
     }
 
     /// Forgets the transactions after `last`.

@@ -152,6 +152,11 @@ impl Voting {
 }
 
 impl PeerState {
+    /// The final wait ended as soon as no better vote could come, whoever was elected.
+    pub(super) fn skips_wait_as_earlier(&self) -> bool {
+        !self.edition.has_contacts()
+    }
+
     /// A server that had lost data, or had other data or members, asked every tick.
     fn earlier_resend_limit(&self) -> Duration {
         let differs = self.peers.values().any(|info| info.list.is_some() || info.conflict().is_some());

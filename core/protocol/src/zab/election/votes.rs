@@ -159,15 +159,9 @@ impl Peer {
     /// only makes it likely that one round is enough. A voter that starts now would have missed the end of the wait
     /// anyway.
     fn end_wait_early(&mut self, cx: &StepContext<'_>) {
-        let awaits_answers = self.state.edition.has_contacts() && self.awaits_answers(cx.now.mono);
+        let needs_wait = self.needs_final_wait(cx.now.mono) && !self.state.skips_wait_as_earlier();
         let Role::Looking(Election::Voting(voting)) = &mut self.role else { return };
-        if !self.state.config.skip_finalize_wait || voting.finalize_at.is_none() || awaits_answers {
-            return;
-        }
-
-        // Apache's server waits in any case. Learners that ask it too early make it begin the wait again.
-        let candidate = self.state.peers.get(&voting.proposal.leader);
-        if self.state.edition.has_contacts() && candidate.is_some_and(|info| info.contact.is_none()) {
+        if !self.state.config.skip_finalize_wait || voting.finalize_at.is_none() || needs_wait {
             return;
         }
 
@@ -177,6 +171,13 @@ impl Peer {
         if self.state.members.voters().iter().all(|voter| agrees(voter) || voting.unreachable_voters.contains(voter)) {
             voting.finalize_at = Some(cx.now.mono);
         }
+    }
+
+    /// Whether the final wait has another purpose than a better vote.
+    fn needs_final_wait(&self, now: Instant) -> bool {
+        // Apache's server waits in any case. Learners that ask it too early make it begin the wait again.
+        let candidate = self.state.peers.get(&self.vote().leader);
+        candidate.is_some_and(|info| info.contact.is_none()) || self.awaits_answers(now)
     }
 
     /// Whether the election is decided, and only waits for the answers that an empty server has asked for.

@@ -25,10 +25,14 @@ pub(super) struct Supporters {
 }
 
 impl Supporters {
-    pub(super) fn new(state: &PeerState, now: Instant) -> Supporters {
+    pub(super) fn as_earlier(state: &PeerState, now: Instant) -> Option<Supporters> {
+        if state.edition.has_contacts() {
+            return None;
+        }
+
         // As in an election. A voter that ends its election now connects within this time.
         let interval = state.config.min_notification;
-        Supporters { elsewhere: BTreeSet::new(), asked: false, ask_at: now + interval, interval }
+        Some(Supporters { elsewhere: BTreeSet::new(), asked: false, ask_at: now + interval, interval })
     }
 
     pub(super) fn next_question(&self) -> Instant {
@@ -84,6 +88,13 @@ impl Leader {
     ) -> RoleOutcome {
         let (Stage::Discovery { .. }, Some(supporters)) = (&self.stage, &mut self.supporters) else { return Ok(()) };
         if supporters.on_notification(state, from, notification) { Ok(()) } else { Err(StandDown::OtherLeader) }
+    }
+}
+
+impl PeerState {
+    /// Any packet was a sign of life, and a learner counted for the quorum until its connection was closed.
+    pub(super) fn trusts_connections_as_earlier(&self) -> bool {
+        !self.edition.has_contacts()
     }
 }
 

@@ -82,7 +82,7 @@ impl Leader {
             stage: Stage::Discovery { heard: BTreeMap::from([(state.config.id, state.accepted)]) },
             learners: BTreeMap::new(),
             deadline: now + state.discovery_time(),
-            supporters: (!state.edition.has_contacts()).then(|| Supporters::new(state, now)),
+            supporters: Supporters::as_earlier(state, now),
             ping_at: now,
             half_tick: false,
             pings: Pings::new(now),
@@ -281,7 +281,7 @@ impl Leader {
 
         // A follower that no longer hears this leader still forwards its clients' requests.
         let is_forwarded = matches!(msg, PeerMsg::Request(_) | PeerMsg::Revalidate { .. });
-        if !(is_forwarded && learner.votes && state.edition.has_contacts()) {
+        if !(is_forwarded && learner.votes) || state.trusts_connections_as_earlier() {
             learner.heard = cx.now.mono;
         }
 
@@ -425,7 +425,7 @@ impl Leader {
     fn has_live_quorum(&self, state: &PeerState, now: Instant) -> bool {
         // One that joins may keep its connection for `initLimit`, but only data explains so long a silence.
         let is_silent = |l: &LearnerConn| {
-            state.edition.has_contacts() && !l.is_loading() && l.heard + state.config.sync_time() < now
+            !l.is_loading() && l.heard + state.config.sync_time() < now && !state.trusts_connections_as_earlier()
         };
         // A new voter that has joined as an observer acknowledges nothing.
         let counts = |l: &&LearnerConn| l.step.gets_proposals() && (l.votes || !state.knows_peers()) && !is_silent(l);

@@ -8,3 +8,8 @@ pub(super) fn install(state: &mut PeerState, record: Record, cx: &mut StepContex
     state.store(record, cx.fx);
     state.on_history_changed(cx);
 }
+
+/// All steps of the discovery shared one `initLimit`.
+pub(super) fn has_one_deadline(state: &PeerState) -> bool {
+    !state.edition.has_contacts()
+}

@@ -461,7 +461,7 @@ impl Learner {
 
     /// Each step of the discovery gets all of `initLimit`, as with Apache's server. Each waits for another disk.
     fn begin_step(&mut self, state: &PeerState, cx: &StepContext<'_>) {
-        if state.edition.has_contacts() {
+        if !earlier::has_one_deadline(state) {
             self.deadline = cx.now.mono + state.config.init_time();
         }
     }
