@@ -43,6 +43,13 @@ class Histories(EnsembleTest):
             self.assert_serves(second, *names)
         self.assertEqual((third.alive(), third.mode()), (True, ""))
 
+    def with_third_behind(self):
+        ensemble = self.new()
+        self.write(ensemble[3], "/both")
+        ensemble[3].stop()
+        self.write(ensemble[1], "/quorum")
+        return ensemble
+
     def start_third_alone(self):
         third = self.ensemble[3]
         lines = third.config.read_text().splitlines(keepends=True)
@@ -50,10 +57,7 @@ class Histories(EnsembleTest):
         third.start()
 
     def test_a_member_that_ran_alone_keeps_its_writes_and_replaces_nothing(self):
-        ensemble = self.new()
-        self.write(ensemble[3], "/both")
-        ensemble[3].stop()
-        self.write(ensemble[1], "/quorum")
+        ensemble = self.with_third_behind()
         for _ in range(3):
             self.start_third_alone()
             self.write(ensemble[3], "/alone")
@@ -67,10 +71,7 @@ class Histories(EnsembleTest):
         self.assert_serves(ensemble[3], "both", "alone")
 
     def test_a_member_that_ran_alone_without_a_write_returns(self):
-        ensemble = self.new()
-        self.write(ensemble[3], "/both")
-        ensemble[3].stop()
-        self.write(ensemble[1], "/quorum")
+        ensemble = self.with_third_behind()
         for _ in range(3):
             self.start_third_alone()
             wait_for("it serves alone", ensemble[3].mode)
