@@ -206,8 +206,7 @@ fn a_server_that_has_lost_its_disk_does_not_vote_before_it_has_everything() {
     all_have(&strict, &write(&strict.servers[2], "a", 3));
 }
 
-#[test]
-fn a_server_whose_log_folder_is_not_mounted_does_not_vote_before_it_has_everything() {
+fn with_log_disks() -> Ensemble {
     let mut ensemble = Ensemble::new(3, "");
     for server in &ensemble.servers {
         let cfg = server.dir.join("zoo.cfg");
@@ -215,6 +214,33 @@ fn a_server_whose_log_folder_is_not_mounted_does_not_vote_before_it_has_everythi
         fs::write(cfg, format!("{lines}dataLogDir={}/log-disk\n", server.dir.display())).expect("written");
     }
     ensemble.start();
+    ensemble
+}
+
+#[test]
+fn servers_that_have_started_without_their_log_disks_serve_once_those_are_mounted() {
+    let mut ensemble = with_log_disks();
+    let kept = write(&ensemble.servers[0], "a", 5);
+    ensemble.servers.iter_mut().for_each(Server::kill);
+    for server in &mut ensemble.servers {
+        fs::rename(server.dir.join("log-disk"), server.dir.join("not-mounted")).expect("unmounted");
+        server.start();
+    }
+    elect_no_leader(&ensemble, &[0, 1, 2]);
+
+    for server in &mut ensemble.servers {
+        server.kill();
+        fs::remove_dir_all(server.dir.join("log-disk")).expect("removed");
+        fs::rename(server.dir.join("not-mounted"), server.dir.join("log-disk")).expect("mounted");
+        server.start();
+    }
+    ensemble.all_serve();
+    all_have(&ensemble, &kept);
+}
+
+#[test]
+fn a_server_whose_log_folder_is_not_mounted_does_not_vote_before_it_has_everything() {
+    let mut ensemble = with_log_disks();
     ensemble.servers[2].kill();
     let kept = write(&ensemble.servers[0], "a", 5);
     ensemble.servers[0].kill();
@@ -228,7 +254,6 @@ fn a_server_whose_log_folder_is_not_mounted_does_not_vote_before_it_has_everythi
     elect_no_leader(&ensemble, &[1, 2]);
     let log = ensemble.servers[1].log();
     assert!(log.contains("log-disk/version-2: this log directory is empty") && log.contains("mounted"), "{log}");
-    assert!(is_marked(&ensemble.servers[1]), "{log}");
     ensemble.servers[0].start();
     ensemble.all_serve();
     all_have(&ensemble, &kept);

@@ -17,7 +17,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The step that loses nothing, for a server that lacks data.
-const PUT_BACK: &str = "If a disk was not mounted or files were moved, put them back and delete zebu.damage";
+const PUT_BACK: &str = "If a disk was not mounted or files were moved, stop that server, put them back, delete any zebu.damage and start it";
 
 /// Since when a server has been looking for a leader.
 #[derive(Debug, Default)]

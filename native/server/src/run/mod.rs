@@ -307,6 +307,7 @@ fn start_storage(context: &ServerContext, dirs: &Dirs, membership: Option<Member
     let settings = Settings {
         snapshot_dir: dirs.snapshots.clone(),
         log_dir: dirs.logs.clone(),
+        markers: dirs.pending_markers(),
         compression: cfg.storage.compression,
         pre_alloc: cfg.storage.pre_alloc,
         log_limit: cfg.storage.log_limit,

@@ -91,20 +91,22 @@ fn salvage(dirs: &Dirs, damage: &RecoveryError) -> Result<Recovered, RecoveryErr
         Some(last) if epochs.is_some() && has_its_end => DiskIntegrity::Damaged { last },
         _ => DiskIntegrity::lost(known),
     };
-    damage_marker::mark(&dirs.snapshots, &damage.fact())?;
-    if dirs.mismatch.is_some() {
-        // From now on the damage marker describes the loss, and the folders are used as they are.
-        dirs.write_markers()?;
+
+    let epoch_files = [epochs::ACCEPTED, epochs::CURRENT, epochs::RECORD].map(|name| dirs.snapshots.join(name));
+    let invalid: Vec<_> = epoch_files.iter().filter(|path| epochs.is_none() && path.exists()).collect();
+    let changes_files = !invalid.is_empty() || install::pending(&dirs.snapshots)?.is_some();
+    match dirs.pending_markers() {
+        Some(markers) if changes_files => markers.write()?,
+        // The storage thread writes them once there is a leader.
+        Some(_) => {}
+        None => damage_marker::mark(&dirs.snapshots, &damage.fact())?,
     }
-    if epochs.is_none() {
-        for name in [epochs::ACCEPTED, epochs::CURRENT, epochs::RECORD] {
-            let path = dirs.snapshots.join(name);
-            if path.exists() {
-                damage_marker::set_aside(&path)?;
-            }
-        }
-        files::sync_dir(&dirs.snapshots)?;
+
+    for path in invalid {
+        damage_marker::set_aside(path)?;
     }
+    files::sync_dir(&dirs.snapshots)?;
+
     warn!(
         "starting anyway; all data will be copied from the leader, and the damaged files will be kept with the prefix \
          \"{}\". Current state: {integrity}",

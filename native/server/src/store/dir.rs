@@ -1,7 +1,7 @@
 //! The data directories: created, locked against a second server, and marked with the id of the server that owns them.
 
 use super::dir_marker::{self, MarkerError, MismatchedDirs};
-use super::unused_dir;
+use super::{damage_marker, unused_dir};
 use crate::platform::dir_lock::DirLock;
 use crate::platform::file::create_dirs;
 use crate::support::files::{self, FileError};
@@ -112,15 +112,44 @@ impl Dirs {
         Ok(())
     }
 
+    /// What to write before folders that don't belong together are changed.
+    pub(crate) fn pending_markers(&self) -> Option<PendingMarkers> {
+        let fact = self.mismatch.as_ref()?.to_string();
+        let separate_logs = (self.locks.len() > 1).then(|| self.logs.clone());
+        Some(PendingMarkers { snapshots: self.snapshots.clone(), separate_logs, id: self.id, fact })
+    }
+
     /// Marks the folders as belonging together from now on.
     ///
     /// # Errors
     /// They can't be marked.
     pub fn write_markers(&self) -> Result<(), FileError> {
-        match self.locks.len() {
-            1 => dir_marker::write_one(&self.snapshots, self.id),
-            _ => dir_marker::write_two(&self.snapshots, &self.logs, self.id),
-        }
+        let separate_logs = (self.locks.len() > 1).then_some(self.logs.as_path());
+        write_markers(&self.snapshots, separate_logs, self.id)
+    }
+}
+
+/// The markers of folders that don't belong together. Until they are written, the right folder can simply be mounted.
+#[derive(Clone, Debug)]
+pub(crate) struct PendingMarkers {
+    snapshots: PathBuf,
+    separate_logs: Option<PathBuf>,
+    id: ServerId,
+    fact: String,
+}
+
+impl PendingMarkers {
+    /// From now on the damage marker describes the loss, and the folders are used as they are.
+    pub fn write(self) -> Result<(), FileError> {
+        damage_marker::mark(&self.snapshots, &self.fact)?;
+        write_markers(&self.snapshots, self.separate_logs.as_deref(), self.id)
+    }
+}
+
+fn write_markers(snapshots: &Path, separate_logs: Option<&Path>, id: ServerId) -> Result<(), FileError> {
+    match separate_logs {
+        Some(logs) => dir_marker::write_two(snapshots, logs, id),
+        None => dir_marker::write_one(snapshots, id),
     }
 }
 

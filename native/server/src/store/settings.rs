@@ -1,6 +1,7 @@
 //! What the storage thread and the snapshot thread are started with.
 
 use super::backlog::DiskBacklog;
+use super::dir::PendingMarkers;
 use super::disk_check::DiskCheck;
 use crate::metrics::Metrics;
 use crate::store::members::MemberStore;
@@ -17,6 +18,8 @@ pub struct Settings {
     pub snapshot_dir: PathBuf,
     /// `<dataLogDir>/version-2`.
     pub log_dir: PathBuf,
+    /// Written before the first change to the data.
+    pub markers: Option<PendingMarkers>,
     /// How snapshots are compressed.
     pub compression: Compression,
     /// `preAllocSize` in bytes; 0 to disable preallocation.

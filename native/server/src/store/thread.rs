@@ -230,6 +230,11 @@ impl Executor {
     }
 
     fn execute(&mut self, record: Record) -> Result<(), FileError> {
+        let changes_data = !matches!(record, Record::Membership(_));
+        if changes_data && let Some(markers) = self.settings.markers.take() {
+            markers.write()?;
+        }
+
         match record {
             Record::Txn { zxid, txn } => self.log.append(zxid, &txn),
             Record::Truncate { to } => {

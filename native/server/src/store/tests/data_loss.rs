@@ -70,8 +70,19 @@ fn a_missing_log_folder_stops_only_a_standalone_server() {
     for _ in 0..2 {
         let found = recover_in_ensemble(&open(), &metrics, &[], true, true).expect("takes part");
         assert_eq!((found.integrity, found.current), (DiskIntegrity::lost(Zxid::ZERO), Epoch(1)));
-        assert!(data.join("version-2/zebu.damage").exists());
     }
+
+    // A leader has been found, and the server stops before it has its data.
+    let (disk, ..) = three();
+    let settings = Settings { markers: open().pending_markers(), ..disk.settings() };
+    let settings = Settings { snapshot_dir: data.join("version-2"), log_dir: log.join("version-2"), ..settings };
+    let storage = Storage::start(settings, Arc::new(drop)).expect("a thread");
+    storage.store(vec![(Lsn(1), Record::AcceptedEpoch(Epoch(2)))]);
+    storage.stop();
+
+    assert_eq!(open().mismatch, None);
+    let found = recover_in_ensemble(&open(), &metrics, &[], true, true).expect("takes part");
+    assert_eq!((found.integrity, found.accepted), (DiskIntegrity::lost(Zxid::ZERO), Epoch(2)));
 }
 
 #[test]

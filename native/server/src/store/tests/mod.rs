@@ -113,6 +113,7 @@ impl Disk {
         Settings {
             snapshot_dir: self.dir(),
             log_dir: self.dir(),
+            markers: None,
             compression: Compression::None,
             pre_alloc: 4096,
             log_limit: 0,
