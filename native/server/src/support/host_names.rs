@@ -13,6 +13,9 @@ use tokio::time::{Instant, timeout_at};
 /// How long a lookup may take before the last answer is used instead. It goes on, for the next connection.
 const MAX_WAIT: Duration = Duration::from_millis(100);
 
+/// For how long a call from a host shows that it is still at its address. That is enough to call it back.
+const CALL_BACK_TIME: Duration = Duration::from_secs(5);
+
 /// Peers state their own names, so the number of names needs a limit.
 const MAX_NAMES: usize = 1024;
 
@@ -44,6 +47,8 @@ struct Name {
     is_removed: bool,
     /// Each open connection to this host has a clone.
     in_use: InUse,
+    /// When the host last called from one of these addresses.
+    called_at: Option<Instant>,
     last_error: Option<String>,
     /// When the lookup began that is under way.
     asked_at: Option<Instant>,
@@ -77,6 +82,13 @@ impl HostNames {
     /// To be kept for as long as a connection to `host` is open.
     pub(crate) fn mark_in_use(&self, host: &str) -> InUse {
         self.names.lock().get(host).map(|name| name.borrow().in_use.clone()).unwrap_or_default()
+    }
+
+    /// The member that is listed with `host` has called from `ip`.
+    pub(crate) fn record_call(&self, host: &str, ip: IpAddr) {
+        if let Some(name) = self.names.lock().get(host) {
+            name.send_modify(|name| name.record_call(ip));
+        }
     }
 
     /// Looks up a name that will be needed later.
@@ -160,10 +172,17 @@ impl Name {
         }
     }
 
-    /// The address of a removed name may go to a server of another ensemble, but not while the old one is connected.
+    fn record_call(&mut self, ip: IpAddr) {
+        if self.addresses.iter().any(|address| address.ip() == ip) {
+            self.called_at = Some(Instant::now());
+        }
+    }
+
+    /// The address of a removed name may go to a server of another ensemble, but not while the old one is there.
     fn usable(&self) -> &[SocketAddr] {
         let is_connected = Arc::strong_count(&self.in_use.0) > 1;
-        if self.is_removed && !is_connected { &[] } else { &self.addresses }
+        let has_called = self.called_at.is_some_and(|at| at.elapsed() < CALL_BACK_TIME);
+        if self.is_removed && !is_connected && !has_called { &[] } else { &self.addresses }
     }
 }
 
@@ -198,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn the_address_of_a_removed_name_is_only_used_while_its_host_is_connected() {
+    fn the_address_of_a_removed_name_is_only_used_while_its_host_is_connected_or_calls() {
         let mut name = Name::default();
         name.record(ask_system("127.0.0.1"));
         assert_eq!(name.addresses.len(), 1);
@@ -208,7 +227,11 @@ mod tests {
         assert_eq!(name.usable().len(), 1);
 
         drop(connection);
+        name.record_call([127, 0, 0, 2].into());
         assert_eq!(name.usable(), []);
+
+        name.record_call([127, 0, 0, 1].into());
+        assert_eq!(name.usable().len(), 1);
     }
 
     #[test]

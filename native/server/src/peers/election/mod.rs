@@ -276,6 +276,7 @@ async fn greet(stream: TcpStream, remote: SocketAddr, peers: &Peers) -> Result<(
             "election port: server {from} connected from {remote}; connecting back, since the server with the larger \
              id opens the connection"
         );
+        HOST_NAMES.record_call(&peer.listed_host(), ip);
         peer.call_back(named);
         return Ok(());
     }

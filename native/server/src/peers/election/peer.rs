@@ -150,6 +150,10 @@ impl Peer {
         }
     }
 
+    pub fn listed_host(&self) -> String {
+        self.places.lock().listed.host.clone()
+    }
+
     /// Whether this is the configured address.
     pub fn is_listed_at(&self, place: &Place) -> bool {
         self.places.lock().listed == *place
@@ -357,7 +361,7 @@ impl Peer {
     pub fn keep(self: &Arc<Self>, channel: Channel, deliver: Arc<Deliver>) {
         let Channel { reader, writer, received, remote } = channel;
         let remote = remote.map(|address| address.ip().to_canonical());
-        let host = HOST_NAMES.mark_in_use(&self.places.lock().listed.host);
+        let host = HOST_NAMES.mark_in_use(&self.listed_host());
         // After a refusal, only a notification shows that the peer accepts this server.
         if !self.slot.lock().was_refused {
             self.reach.succeeded();
