@@ -595,3 +595,12 @@ fn a_server_that_has_always_had_too_short_a_list_is_not_elected_by_an_emptied_vo
     script.stop(&[1]).write(&[2, 3]).stop(&[2, 3]).press(wipe(2));
     script.start_with(&[1, 2], &[1, 2]).run(20_000).expect(json!({ "not": { "serving": 1 } })).play();
 }
+
+#[test]
+fn an_empty_fourth_voter_takes_the_place_of_a_dead_one() {
+    for first_voters in [THREE, FOUR] {
+        let mut script = Script::running(json!({}), first_voters);
+        script.stop(first_voters).press(wipe(4)).start_with(&[1, 2, 4], FOUR).write(&[1, 2, 4]);
+        script.start_with(&[3], FOUR).write(FOUR).play();
+    }
+}

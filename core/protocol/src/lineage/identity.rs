@@ -5,7 +5,7 @@
 //! * A restored backup has the znodes of the history that it comes from. So a restore records that it happened.
 
 use super::{Conflict, Lineage, OldestZnodes};
-use crate::collections::{BTreeMap, BTreeSet};
+use crate::collections::BTreeMap;
 use crate::config::Ensemble;
 use crate::id::{Epoch, ServerId, Zxid};
 use crate::rng::Rng;
@@ -69,13 +69,8 @@ impl DiskId {
 
 impl VotersDigest {
     pub(crate) fn of(ensemble: &Ensemble) -> VotersDigest {
-        VotersDigest::of_part(ensemble, &ensemble.voters().collect())
-    }
-
-    /// As if the ensemble had only these voters.
-    pub(crate) fn of_part(ensemble: &Ensemble, voters: &BTreeSet<ServerId>) -> VotersDigest {
         let mut digest = StateHash::new();
-        for voter in voters.iter().copied() {
+        for voter in ensemble.voters() {
             digest.word(voter.0.cast_unsigned());
             digest.word(ensemble.group(voter).unwrap_or(0).cast_unsigned());
             digest.word(ensemble.weight(voter).unwrap_or(1).into());

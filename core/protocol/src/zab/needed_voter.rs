@@ -1,10 +1,12 @@
 //! A part of rule 18: voters have no data, and there is no quorum without them, as with one of two or two of four.
 //!
 //! They can't wait for a leader that the others elect. But if they are no quorum themselves, each earlier commit is on
-//! another disk too. So such a voter asks all others, and votes for no less than the best of their histories.
+//! another disk too. So such a voter asks the others, and votes for no less than the best of their histories. A silent
+//! voter counts like one without data.
 //!
 //! That only holds if no other voters have written these histories. With a longer list, a server that is no longer
-//! listed may have the only copy of a commit. So the lineage records the voters.
+//! listed may have the only copy of a commit. So the lineage records the voters. A new voter has lost nothing, and
+//! needs no such proof.
 
 use crate::collections::BTreeSet;
 use crate::config::Ensemble;
@@ -21,7 +23,7 @@ fn can_tie(ensemble: &Ensemble) -> bool {
 }
 
 impl Peer {
-    /// Returns whether this server has just got its vote back. Running observers get the time to show their data first.
+    /// Returns whether this server has just got its vote back. Running members get the time to show their data first.
     pub(super) fn review_lost_vote(&mut self, now: Instant) -> bool {
         let state = &mut self.state;
         // Damaged files, or a disk that `db.autocreate=false` expects, may still have data that nobody else has.
@@ -29,14 +31,14 @@ impl Peer {
             return false;
         }
 
-        let is_unheard = |id: ServerId| !state.members.is_voter(id) && !state.peers.contains_key(&id);
+        let is_unheard = |id: ServerId| id != state.config.id && !state.peers.contains_key(&id);
         if state.members.committed.members().any(|(id, _)| is_unheard(id)) {
-            let since = *self.doubts.awaits_observers_since.get_or_insert(now);
+            let since = *self.doubts.awaits_members_since.get_or_insert(now);
             if now.since(since) < state.config.silence_limit() {
                 return false;
             }
         }
-        state.regain_needed_vote()
+        state.regain_needed_vote(now)
     }
 }
 
@@ -69,15 +71,16 @@ impl PeerState {
         }
     }
 
-    /// Gives this server its vote back if it is needed, and all other voters have answered. Returns whether it does.
-    fn regain_needed_vote(&mut self) -> bool {
+    /// Gives this server its vote back if it is needed, and enough voters have answered. Returns whether it does.
+    fn regain_needed_vote(&mut self, now: Instant) -> bool {
         let DiskIntegrity::Lost { known } = self.integrity else { return false };
         if !self.edition.records_identity() || self.has_open_change() {
             return false;
         }
 
         let members = &self.members.committed;
-        let (without_data, with_data) = members.voters().partition(|voter| self.has_no_data(*voter));
+        let (without_data, with_data) =
+            members.voters().partition(|voter| self.has_no_data(*voter) || self.is_absent(*voter, now));
         if !self.is_voter() || members.has_quorum(&without_data) || members.has_quorum(&with_data) {
             return false;
         }
@@ -102,17 +105,23 @@ impl PeerState {
         voter == self.config.id || self.peers.get(&voter).is_some_and(|info| is_without(&info.lineage))
     }
 
+    /// With weights, two quorums may share only this server. Then an absent leader could still count its lost acknowledgement.
+    fn is_absent(&self, voter: ServerId, now: Instant) -> bool {
+        let is_heard = self.peers.get(&voter).is_some_and(|info| info.is_recent(&self.config, now));
+        !is_heard && self.history_of(voter).is_none() && self.members.committed.weight(voter).is_none()
+    }
+
     /// `None` until each of these voters that has a weight has shown its history.
     fn best_history(&self, voters: &BTreeSet<ServerId>) -> Option<(Epoch, Zxid)> {
         let mut best = None;
         for voter in voters.iter().copied().filter(|voter| self.members.committed.may_lead(*voter)) {
-            best = best.max(Some(self.history_of(voter, voters)?));
+            best = best.max(Some(self.history_of(voter)?));
         }
         best
     }
 
     /// The epoch and the end of the history of `voter`, if that is complete and the voter has no leader.
-    fn history_of(&self, voter: ServerId, with_data: &BTreeSet<ServerId>) -> Option<(Epoch, Zxid)> {
+    fn history_of(&self, voter: ServerId) -> Option<(Epoch, Zxid)> {
         let info = self.peers.get(&voter)?;
         if !info.is_fresh || info.state != ServerState::Looking || info.list.is_some() || info.conflict().is_some() {
             return None;
@@ -124,11 +133,19 @@ impl PeerState {
             return Some((vote.epoch, vote.zxid));
         }
 
-        // If the empty voters were only just added, those with data have written the history by themselves.
-        let (epoch, recorded) = info.lineage.identity.voters?;
-        let members = &self.members.committed;
-        let has_same_voters =
-            recorded == VotersDigest::of(members) || recorded == VotersDigest::of_part(members, with_data);
-        (has_same_voters && info.lineage.current == Some(epoch)).then_some((epoch, info.lineage.last))
+        let epoch = info.lineage.current?;
+        let is_proven = self.has_present_voters(&info.lineage, epoch) || self.is_new_to(&info.lineage);
+        is_proven.then_some((epoch, info.lineage.last))
+    }
+
+    /// Whether `lineage` shows that `epoch` had the voters that this server lists.
+    fn has_present_voters(&self, lineage: &Lineage, epoch: Epoch) -> bool {
+        lineage.identity.voters == Some((epoch, VotersDigest::of(&self.members.committed)))
+    }
+
+    /// Whether this server has never had data of that history.
+    fn is_new_to(&self, theirs: &Lineage) -> bool {
+        let Some(own) = &self.lineage else { return false };
+        !self.recovering && theirs.identity.was_replicated && !theirs.identity.knew_earlier_disk_of(&own.identity)
     }
 }

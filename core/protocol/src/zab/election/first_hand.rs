@@ -32,9 +32,9 @@ pub(in crate::zab) struct Doubts {
     /// The version of the open change that it only knows from a candidate.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) borrowed_change: Option<i64>,
-    /// When it began to wait for the observers, having lost its data.
+    /// When it began to wait for silent members, having lost its data.
     #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
-    pub(in crate::zab) awaits_observers_since: Option<Instant>,
+    pub(in crate::zab) awaits_members_since: Option<Instant>,
     pub(super) told: BTreeMap<ServerId, Told>,
 }
 
