@@ -206,8 +206,7 @@ fn a_server_that_has_lost_its_disk_does_not_vote_before_it_has_everything() {
     all_have(&strict, &write(&strict.servers[2], "a", 3));
 }
 
-fn with_log_disks() -> Ensemble {
-    let mut ensemble = Ensemble::new(3, "");
+fn with_log_disks(mut ensemble: Ensemble) -> Ensemble {
     for server in &ensemble.servers {
         let cfg = server.dir.join("zoo.cfg");
         let lines = fs::read_to_string(&cfg).expect("read");
@@ -218,8 +217,23 @@ fn with_log_disks() -> Ensemble {
 }
 
 #[test]
+fn one_of_two_voters_that_has_lost_its_log_disk_copies_the_data() {
+    let mut ensemble = with_log_disks(Ensemble::new(2, ""));
+    let kept = write(&ensemble.servers[0], "a", 5);
+    let server = &mut ensemble.servers[0];
+    let lineage = server.dir.join("version-2/zebu.lineage");
+    wait_for("the stored voters", || fs::read_to_string(&lineage).ok().filter(|text| text.contains("voters=")));
+
+    server.kill();
+    fs::remove_dir_all(server.dir.join("log-disk")).expect("removed");
+    server.start();
+    ensemble.all_serve();
+    all_have(&ensemble, &kept);
+}
+
+#[test]
 fn servers_that_have_started_without_their_log_disks_serve_once_those_are_mounted() {
-    let mut ensemble = with_log_disks();
+    let mut ensemble = with_log_disks(Ensemble::new(3, ""));
     let kept = write(&ensemble.servers[0], "a", 5);
     ensemble.servers.iter_mut().for_each(Server::kill);
     for server in &mut ensemble.servers {
@@ -240,7 +254,7 @@ fn servers_that_have_started_without_their_log_disks_serve_once_those_are_mounte
 
 #[test]
 fn a_server_whose_log_folder_is_not_mounted_does_not_vote_before_it_has_everything() {
-    let mut ensemble = with_log_disks();
+    let mut ensemble = with_log_disks(Ensemble::new(3, ""));
     ensemble.servers[2].kill();
     let kept = write(&ensemble.servers[0], "a", 5);
     ensemble.servers[0].kill();

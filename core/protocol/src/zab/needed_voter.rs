@@ -26,8 +26,7 @@ impl Peer {
     /// Returns whether this server has just got its vote back. Running members get the time to show their data first.
     pub(super) fn review_lost_vote(&mut self, now: Instant) -> bool {
         let state = &mut self.state;
-        // Damaged files, or a disk that `db.autocreate=false` expects, may still have data that nobody else has.
-        if !state.integrity.is_lost() || state.recovering || state.misses_its_disk {
+        if !state.integrity.is_lost() || state.may_have_only_copy() {
             return false;
         }
 
@@ -71,6 +70,12 @@ impl PeerState {
         }
     }
 
+    /// Whether this server's missing files may come back with commits that no other voter has.
+    fn may_have_only_copy(&self) -> bool {
+        let wrote_with_others = self.lineage.as_ref().is_some_and(|own| self.has_present_voters(own, self.current));
+        if self.recovering { !wrote_with_others } else { self.misses_its_disk }
+    }
+
     /// Gives this server its vote back if it is needed, and enough voters have answered. Returns whether it does.
     fn regain_needed_vote(&mut self, now: Instant) -> bool {
         let DiskIntegrity::Lost { known } = self.integrity else { return false };
@@ -92,7 +97,8 @@ impl PeerState {
             .filter(|(id, info)| members.is_voter(**id) || !self.is_unrelated_to_voters(&info.lineage));
         let committed = related.map(|(_, info)| info.lineage.committed).filter(|zxid| zxid.counter() != 0);
         let remembered = committed.fold(known.max(self.history.last()), Zxid::max);
-        let has_all = |(_, last): &(Epoch, Zxid)| *last > Zxid::ZERO && *last >= remembered;
+        let has_all =
+            |(epoch, last): &(Epoch, Zxid)| *epoch >= self.current && *last > Zxid::ZERO && *last >= remembered;
         let Some(best) = self.best_history(&with_data).filter(has_all) else { return false };
 
         self.lost_history = Some(best);
