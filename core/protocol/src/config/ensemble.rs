@@ -100,14 +100,6 @@ impl Member {
         Ok(Member { kind, address: format!("{host}:{quorum}:{election}"), client })
     }
 
-    /// Whether this is how the server at `listed` may list itself: with all addresses, and the same ports.
-    pub(crate) fn is_wildcard_for(&self, listed: &Member) -> bool {
-        match (split_host(&self.address), split_host(&listed.address)) {
-            (Some(("0.0.0.0" | "[::]", ports)), Some((_, listed_ports))) => ports == listed_ports,
-            _ => false,
-        }
-    }
-
     /// The addresses where it listens, as `host:port`. Client addresses only count if their host is specific.
     fn places(&self) -> Vec<String> {
         let (host, rest) = split_host(&self.address).unwrap_or((&self.address, ""));

@@ -18,7 +18,7 @@
 use crate::config::{Ensemble, Member, MemberKind, Membership};
 use crate::effect::{Effects, Record};
 use crate::id::{Epoch, ServerId, Zxid};
-use crate::lineage::Lineage;
+use crate::lineage::{Lineage, Relation};
 use crate::protocol_event::ProtocolEvent;
 use crate::zab::Peer;
 use crate::zab::state::{PeerState, StateMachine, StepContext};
@@ -199,8 +199,8 @@ impl PeerState {
 
     /// The configuration in a notification, if it is newer than this server's and can be a successor of it. It is
     /// rejected if its epoch is not plausible. It is also rejected if it keeps none of our members at their addresses,
-    /// unless the sender is one of our members that this configuration removed. Such a configuration belongs to another
-    /// ensemble that uses one of our addresses.
+    /// unless the sender is one of our members that it removed, or whose data fits ours. Such a configuration belongs to
+    /// another ensemble that uses one of our addresses.
     pub(super) fn newer_config(&self, from: ServerId, text: &str, fx: &mut Effects) -> Option<Ensemble> {
         if !self.config.reconfig.is_enabled() {
             return None;
@@ -212,12 +212,11 @@ impl PeerState {
             |(id, member): (ServerId, &Member)| committed.member(id).is_some_and(|m| m.address == member.address);
         let was_removed = || committed.member(from).is_some() && newer.member(from).is_none();
 
-        // A single server that lists itself as 0.0.0.0 has no address to compare. Only a new server takes its word.
-        let is_wildcard =
-            newer.member(from).zip(committed.member(from)).is_some_and(|(own, listed)| own.is_wildcard_for(listed));
-        let is_founder = is_wildcard && newer.members().count() == 1 && self.history.last() == Zxid::ZERO;
+        // Two lists may spell all hosts differently: by name, by address or as 0.0.0.0.
+        let has_same_history = self.peers.get(&from).is_some_and(|info| info.relation == Relation::Shared);
+        let is_trusted = committed.member(from).is_some() && (has_same_history || self.history.last() == Zxid::ZERO);
 
-        if version.epoch() < self.epoch_limit() && (newer.members().any(stays) || was_removed() || is_founder) {
+        if version.epoch() < self.epoch_limit() && (newer.members().any(stays) || was_removed() || is_trusted) {
             return Some(newer);
         }
         fx.report(|| ProtocolEvent::ConfigRejected { from, version });

@@ -263,3 +263,16 @@ fn a_damaged_voter_with_another_history_is_not_called_unreachable() {
     let why = one.peer.why_no_leader(one.now);
     assert!(matches!(why, Some(NoLeader::Histories { servers: (ServerId(1), ServerId(2)), .. })), "{why:?}");
 }
+
+#[test]
+fn a_newer_list_that_spells_all_hosts_differently_counts_if_the_history_is_the_same() {
+    let newer = "server.1=10.0.0.1:1:2\nserver.2=10.0.0.2:1:2\nserver.4=10.0.0.4:1:2\nversion=100000002";
+    for (lineage, counts) in [(OWN, true), ("log=100000002,100000002 current=1", false)] {
+        let mut one = with_data(1, 3);
+        one.peer.state.config.reconfig = crate::config::Reconfig::Enabled { least: 1 };
+        let config = lineage.parse::<Lineage>().unwrap().attach(newer);
+
+        one.hear(2, Notification { config, ..told(Following, 4, lineage, 3) });
+        assert_eq!(one.peer.members().is_voter(ServerId(4)), counts);
+    }
+}
