@@ -57,6 +57,7 @@ class Mixture:
         self.top = "/mixture"
         # How often each kind of outcome came, by the error's name; "ok" for none.
         self.outcomes = {}
+        self._open = set()
         self._lock = threading.Lock()
         self._room = threading.Semaphore(WINDOW)
         self._stop = threading.Event()
@@ -74,7 +75,10 @@ class Mixture:
             client = self._passing if self._passing and self.chance.random() < 0.2 else self.client
             self._room.acquire()
             try:
-                self._operation(client, number).rawlink(self._done)
+                result = self._operation(client, number)
+                with self._lock:
+                    self._open.add(result)
+                result.rawlink(self._done)
             except (KazooException, KazooTimeoutError):
                 # Not connected: nothing was sent.
                 self._room.release()
@@ -97,6 +101,9 @@ class Mixture:
         name = "ok" if result.successful() else type(result.exception).__name__
         failed = isinstance(result.value, list) and any(isinstance(one, Exception) for one in result.value)
         with self._lock:
+            if result not in self._open:
+                return
+            self._open.remove(result)
             name = "failed multi" if failed else name
             self.outcomes[name] = self.outcomes.get(name, 0) + 1
         self._room.release()
@@ -167,6 +174,11 @@ class Mixture:
         self._stop.set()
         self._thread.join(PATIENCE)
         assert not self._thread.is_alive(), "the mixture does not end"
+        # kazoo drops the callback of an answer that arrives just when its client stops.
+        with self._lock:
+            answered = [result for result in self._open if result.ready()]
+        for result in answered:
+            self._done(result)
         for _ in range(WINDOW):
             assert self._room.acquire(timeout=PATIENCE), "an operation was never answered, not even with an error"
         self.client.stop()
