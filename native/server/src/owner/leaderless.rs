@@ -19,6 +19,9 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// The step that loses nothing, for a server that lacks data.
 const PUT_BACK: &str = "If a disk was not mounted or files were moved, stop that server, put them back, delete any zebu.damage and start it";
 
+/// The same, if that server is new.
+const GO_BACK: &str = "If you have changed the members, go back to the old ones, and change one voter at a time";
+
 /// Since when a server has been looking for a leader.
 #[derive(Debug, Default)]
 pub struct Leaderless {
@@ -132,7 +135,8 @@ fn explain(why: &NoLeader, peer: &Peer) -> Option<String> {
             let mut facts =
                 format!("the data of server {one} belongs to another ensemble than that of server {other}: {conflict}");
             if !without_data.is_empty() {
-                facts += &format!(". Also, {} can't vote because of lost or missing data", named(without_data));
+                facts +=
+                    &format!(". Also, {} can't vote because of lost or missing data. {PUT_BACK}", named(without_data));
             }
             Some(match silent.as_slice() {
                 [] => format!("{facts}. No data has a quorum. Choose the right one, {RESTORE_STEPS}"),
@@ -187,14 +191,14 @@ fn too_few(
         ),
         ([], _) => {
             format!(
-                "{PUT_BACK}. If you have changed the members, go back to the old ones, and change one voter at a time. \
-                 Otherwise find the newest data that is left, also on observers and damaged disks; server {longest_log} \
-                 reports the longest log. To continue with it, {RESTORE_STEPS}"
+                "{PUT_BACK}. {GO_BACK}. Otherwise find the newest data that is left, also on observers and damaged disks; \
+                 server {longest_log} reports the longest log. To continue with it, {RESTORE_STEPS}"
             )
         }
         (_, []) => format!("Start {}, or repair the connection to the election port there", named(silent)),
         _ => format!(
-            "Start {}. If that data is lost too, choose the newest that is left, {RESTORE_STEPS}",
+            "Start {}. {PUT_BACK}. {GO_BACK}. Only if none of this helps, choose the newest data that is left, \
+             {RESTORE_STEPS}",
             named(silent)
         ),
     };
@@ -235,6 +239,11 @@ mod tests {
         let all_run = too_few(&[], &[two, last], &[], one, &three);
         assert!(all_run.contains("server 1 reports the longest log. To continue with it, stop all servers"));
         assert!(!all_run.contains("Start"));
+
+        for text in [all_run, too_few(&[last], &[two], &[], one, &three)] {
+            let (before_restore, _) = text.split_once(RESTORE_STEPS).unwrap();
+            assert!(before_restore.contains(PUT_BACK) && before_restore.contains(GO_BACK), "{text}");
+        }
 
         let pair = Ensemble::new((1..=2).map(member).collect());
         for longest_log in [one, two] {
