@@ -7,7 +7,7 @@ mod tasks;
 pub use error::ServeError;
 
 use crate::audit::{EphemeralWriter, ServerAudit};
-use crate::config_file::{Finding, ZooCfg, warnings};
+use crate::config_file::{Finding, ZooCfg, warnings, with_known_hosts};
 use crate::context::{OwnerRequest, ServerContext};
 use crate::kerberos::Acceptor;
 use crate::metrics::Metrics;
@@ -229,7 +229,12 @@ fn store_disk_id(peer: &Peer, stored: &Lineage, dir: &Path) {
 }
 
 fn warn_of_overruled_members(peer: &Peer, cfg: &ZooCfg) {
-    if let Some(in_data) = peer.overruled_members() {
+    let Some(in_data) = peer.overruled_members() else { return };
+
+    // Either list may have 0.0.0.0 for the server that wrote it.
+    let listed = with_known_hosts(&cfg.ensemble, in_data);
+    let in_data = with_known_hosts(in_data, &cfg.ensemble);
+    if !in_data.is_like(&listed) {
         warn!(
             "{}: the data has other members than the configuration; using those of the configuration. If that is a \
              mistake, stop this server and list these: {}",
