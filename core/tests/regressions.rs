@@ -604,3 +604,11 @@ fn an_empty_fourth_voter_takes_the_place_of_a_dead_one() {
         script.start_with(&[3], FOUR).write(FOUR).play();
     }
 }
+
+#[test]
+fn one_of_two_voters_returns_with_an_open_proposal_after_the_other_has_run_alone() {
+    let mut script = Script::running(json!({}), &[1, 2]);
+    connect(&mut script, 2).stop(&[1]).press(ask("create /x")).run(100).stop(&[2]);
+    script.start_with(&[1], &[1]).write(&[1]).stop(&[1]).start_with(&[1, 2], &[1, 2]);
+    script.write(&[1, 2]).expect(json!({ "absent": { "at": "1,2", "path": "/x" } })).play();
+}

@@ -69,11 +69,19 @@ impl DiskId {
 
 impl VotersDigest {
     pub(crate) fn of(ensemble: &Ensemble) -> VotersDigest {
+        VotersDigest::of_voters(ensemble.voters().map(|voter| (voter, ensemble.group(voter), ensemble.weight(voter))))
+    }
+
+    fn of_pair(one: ServerId, other: ServerId) -> VotersDigest {
+        VotersDigest::of_voters([one.min(other), one.max(other)].map(|voter| (voter, None, None)))
+    }
+
+    fn of_voters(voters: impl IntoIterator<Item = (ServerId, Option<i64>, Option<u32>)>) -> VotersDigest {
         let mut digest = StateHash::new();
-        for voter in ensemble.voters() {
+        for (voter, group, weight) in voters {
             digest.word(voter.0.cast_unsigned());
-            digest.word(ensemble.group(voter).unwrap_or(0).cast_unsigned());
-            digest.word(ensemble.weight(voter).unwrap_or(1).into());
+            digest.word(group.unwrap_or(0).cast_unsigned());
+            digest.word(weight.unwrap_or(1).into());
         }
         VotersDigest(digest.finish())
     }
@@ -142,6 +150,12 @@ impl Lineage {
         self.committed = departure.committed;
         self.oldest = OldestZnodes::default();
         Some((departure.accepted, departure.current))
+    }
+
+    /// Whether this server and `other` were the only two voters of its last epoch, so that each commit needed both.
+    pub(super) fn was_paired_with(&self, other: &Lineage) -> bool {
+        let Some(((own, _), (theirs, _))) = self.identity.own.zip(other.identity.own) else { return false };
+        self.current.is_some_and(|epoch| self.identity.voters == Some((epoch, VotersDigest::of_pair(own, theirs))))
     }
 
     /// Whether the data is a restored backup, without any later transaction.
