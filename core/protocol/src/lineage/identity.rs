@@ -62,6 +62,9 @@ pub(crate) struct Restore {
 }
 
 impl DiskId {
+    /// The disk of Apache's server or an older version. An empty server in its place is not new.
+    pub(crate) const UNKNOWN: DiskId = DiskId(0);
+
     pub(crate) fn draw(seed: u64) -> DiskId {
         DiskId(Rng::new(seed).next_u64())
     }

@@ -188,7 +188,7 @@ impl PeerState {
         let is_member = self.edition.records_identity() && self.members.member(server).is_some();
         let info = self.peers.get(&server).filter(|info| is_member && info.conflict().is_none());
         let Some((info, own)) = info.zip(self.lineage.as_mut()) else { return };
-        let Some((_, disk)) = info.lineage.identity.own else { return };
+        let disk = info.lineage.identity.own.map_or(DiskId::UNKNOWN, |(_, disk)| disk);
 
         let keeps_known = info.lineage.is_blank() && self.current > Epoch(0) && own.identity.knows(server);
         self.lineage_version += u64::from(!keeps_known && own.identity.remember(server, disk));

@@ -276,3 +276,12 @@ fn a_newer_list_that_spells_all_hosts_differently_counts_if_the_history_is_the_s
         assert_eq!(one.peer.members().is_voter(ServerId(4)), counts);
     }
 }
+
+#[test]
+fn an_empty_server_in_the_place_of_apaches_is_not_new() {
+    let mut one = with_data(1, 3);
+    one.hear(2, note(Looking, 2, (1, z(1, 2)), 1));
+
+    let empty: Lineage = "log=0,0 disk=2,1".parse().unwrap();
+    assert!(one.peer.lineage().unwrap().identity.knew_earlier_disk_of(&empty.identity));
+}
