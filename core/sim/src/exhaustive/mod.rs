@@ -35,7 +35,7 @@ use core::fmt;
 use hashbrown::HashTable;
 use invariants::Violation;
 use machines::Machines;
-use recovery::Step;
+use recovery::{MAX_TURNS, Step};
 pub use state::Move;
 use state::State;
 use zebu_protocol::config::BrokenRule;
@@ -50,9 +50,9 @@ pub enum Start {
     Deposed,
     /// Three empty servers have just sent their first votes.
     New,
-    /// As `Running`, but with two writes, two crashes and one emptied disk. So many times in turn, two servers work
+    /// As `Running`, but with two writes, two crashes and one emptied disk. Four times in turn, two servers work
     /// together. Their election counts as one event.
-    Recovery { turns: u8 },
+    Recovery,
 }
 
 /// How far a search goes.
@@ -71,7 +71,7 @@ pub struct Bounds {
 
 impl Bounds {
     /// The search of recoveries among the small ones.
-    pub const RECOVERY: Bounds = Bounds { start: Start::Recovery { turns: 4 }, timeouts: 0, round: 4, events: None };
+    pub const RECOVERY: Bounds = Bounds { start: Start::Recovery, timeouts: 0, round: 4, events: None };
 
     /// Searches that take less than a minute together.
     pub const SMALL: &[Bounds] = &[
@@ -98,7 +98,7 @@ impl fmt::Display for Bounds {
             Start::Running => "running",
             Start::Deposed => "deposed leader",
             Start::New => "first start",
-            Start::Recovery { turns } => return write!(f, "recovery, {turns} turns, up to round {}", self.round),
+            Start::Recovery => return write!(f, "recovery, {MAX_TURNS} turns, up to round {}", self.round),
         };
         write!(f, "{start}, timeouts {}, up to round {}", self.timeouts, self.round)?;
         self.events.map_or(Ok(()), |events| write!(f, ", {events} events"))
@@ -152,7 +152,7 @@ pub fn search_for_loss(bug: PublishedBug, progress: &mut dyn FnMut(u64)) -> Repo
 
 fn steps(state: &State, bounds: Bounds, machines: &Machines) -> Vec<Step> {
     match bounds.start {
-        Start::Recovery { turns } => state.recovery_steps(turns, machines),
+        Start::Recovery => state.recovery_steps(machines),
         Start::Running | Start::Deposed | Start::New => {
             state.moves(bounds, machines).into_iter().map(Step::Single).collect()
         }

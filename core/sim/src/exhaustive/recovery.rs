@@ -11,6 +11,7 @@ use alloc::vec::Vec;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::status::Deadline;
 
+pub(super) const MAX_TURNS: u8 = 4;
 const MAX_WRITES: u8 = 2;
 const MAX_CRASHES: u8 = 2;
 
@@ -32,8 +33,8 @@ pub(super) enum Step {
 
 impl State {
     /// Everything that can happen next in this search.
-    pub(super) fn recovery_steps(&self, max_turns: u8, machines: &Machines) -> Vec<Step> {
-        if self.waiting.is_none() && self.turns == max_turns {
+    pub(super) fn recovery_steps(&self, machines: &Machines) -> Vec<Step> {
+        if self.waiting.is_none() && self.turns == MAX_TURNS {
             return Vec::new();
         }
 
