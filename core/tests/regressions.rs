@@ -612,3 +612,14 @@ fn one_of_two_voters_returns_with_an_open_proposal_after_the_other_has_run_alone
     script.start_with(&[1], &[1]).write(&[1]).stop(&[1]).start_with(&[1, 2], &[1, 2]);
     script.write(&[1, 2]).expect(json!({ "absent": { "at": "1,2", "path": "/x" } })).play();
 }
+
+#[test]
+fn an_emptied_voter_does_not_elect_the_other_of_two_if_that_has_heard_of_a_third() {
+    let mut script = Script::running(json!({}), &[1, 2]);
+    script.stop(&[1, 2]).start_with(&[1, 2, 3], THREE).write(THREE).stop(THREE);
+    script.start_with(&[1, 2], &[1, 2]).write(&[1, 2]).stop(&[1, 2]);
+    script.start_with(&[2, 3], THREE).write(&[2, 3]).stop(&[2]).press(wipe(2));
+
+    script.start(&[1]).run(6000).stop(&[3]).start_with(&[2], &[1, 2]).run(20_000);
+    script.expect(json!({ "not": { "serving": 1 } })).play();
+}

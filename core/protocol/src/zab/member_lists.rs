@@ -14,6 +14,7 @@
 use crate::collections::BTreeSet;
 use crate::config::Ensemble;
 use crate::id::{ServerId, Zxid};
+use crate::lineage::Relation;
 use crate::protocol_event::StandDown;
 use crate::time::Instant;
 use crate::zab::election::ReceivedNotification;
@@ -79,6 +80,15 @@ impl PeerState {
         self.known_voters().map(|(_, info)| info).filter(|info| info.list.is_some())
     }
 
+    /// Whether servers with other voters may have continued the history.
+    fn may_be_left_behind(&self) -> bool {
+        let is_ahead = |info: &PeerInfo| info.relation == Relation::Shared && info.lineage.current > Some(self.current);
+
+        // An emptied server with a wrong list can commit nothing.
+        self.voters_with_other_lists().any(|info| info.lineage.last > Zxid::ZERO)
+            || self.peers.values().any(|info| info.list.is_some() && is_ahead(info))
+    }
+
     /// Whether `server` is an observer in its own list. It would acknowledge nothing for a leader that it has elected.
     pub(super) fn still_observes(&self, server: ServerId) -> bool {
         self.peers.get(&server).and_then(|info| info.list.as_ref()).is_some_and(|list| !list.is_voter(server))
@@ -128,8 +138,7 @@ impl Peer {
     /// Leaves a leader that the sender can't follow. Otherwise the sender would fall behind, and later form a quorum of
     /// its shorter list without the last transactions.
     pub(super) fn on_member_list(&mut self, received: &ReceivedNotification, cx: &mut StepContext<'_>) {
-        // An emptied server with a wrong list can commit nothing.
-        if self.state.voters_with_other_lists().any(|info| info.lineage.last > Zxid::ZERO) {
+        if self.state.may_be_left_behind() {
             self.state.forget_voters();
         } else if self.is_established() && self.state.members.is_voter(received.from) {
             // This may be the last restart of a change, which needs no election.
