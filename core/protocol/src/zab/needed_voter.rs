@@ -72,8 +72,14 @@ impl PeerState {
 
     /// Whether this server's missing files may come back with commits that no other voter has.
     fn may_have_only_copy(&self) -> bool {
-        let wrote_with_others = self.lineage.as_ref().is_some_and(|own| self.has_present_voters(own, self.current));
-        if self.recovering { !wrote_with_others } else { self.misses_its_disk }
+        if !self.recovering {
+            return self.misses_its_disk;
+        }
+
+        // If a repair is interrupted, the lineage may be ahead of the epoch file.
+        let recorded = self.lineage.as_ref().and_then(|own| own.identity.voters);
+        recorded
+            .is_none_or(|(epoch, voters)| epoch < self.current || voters != VotersDigest::of(&self.members.committed))
     }
 
     /// Gives this server its vote back if it is needed, and enough voters have answered. Returns whether it does.
@@ -140,13 +146,9 @@ impl PeerState {
         }
 
         let epoch = info.lineage.current?;
-        let is_proven = self.has_present_voters(&info.lineage, epoch) || self.is_new_to(&info.lineage);
+        let present = VotersDigest::of(&self.members.committed);
+        let is_proven = info.lineage.identity.voters == Some((epoch, present)) || self.is_new_to(&info.lineage);
         is_proven.then_some((epoch, info.lineage.last))
-    }
-
-    /// Whether `lineage` shows that `epoch` had the voters that this server lists.
-    fn has_present_voters(&self, lineage: &Lineage, epoch: Epoch) -> bool {
-        lineage.identity.voters == Some((epoch, VotersDigest::of(&self.members.committed)))
     }
 
     /// Whether this server has never had data of that history.
