@@ -4,7 +4,7 @@ use crate::owner::foreign_data::{RESTORE_STEPS, stays_out};
 use crate::peers::election::Election;
 use std::time::Duration;
 use tracing::warn;
-use zebu_protocol::config::Ensemble;
+use zebu_protocol::config::Membership;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::protocol_event::PhaseName;
 use zebu_protocol::time::Instant;
@@ -105,7 +105,7 @@ fn explain(why: &NoLeader, peer: &Peer) -> Option<String> {
             ))
         }
         NoLeader::TooFewVoters { silent, without_data, damaged, longest_log, .. } => {
-            Some(too_few(silent, without_data, damaged, *longest_log, &peer.members().committed))
+            Some(too_few(silent, without_data, damaged, *longest_log, peer.members()))
         }
         NoLeader::LongerLog(server) => Some(format!(
             "server {server} has a longer log than this server, so it can't follow it, and it reaches too few voters to \
@@ -172,8 +172,9 @@ fn too_few(
     without_data: &[ServerId],
     damaged: &[ServerId],
     longest_log: ServerId,
-    ensemble: &Ensemble,
+    members: &Membership,
 ) -> String {
+    let ensemble = &members.committed;
     let mut facts = Vec::new();
     if !silent.is_empty() {
         facts.push(format!("{} can't be reached", named(silent)));
@@ -182,11 +183,12 @@ fn too_few(
         facts.push(format!("{} can't vote because of lost or missing data", named(without_data)));
     }
 
-    let others_have_all = !ensemble.has_quorum(&without_data.iter().copied().collect());
+    let others_have_all = !ensemble.has_quorum(&without_data.iter().chain(silent).copied().collect());
+    let start = if silent.is_empty() { String::new() } else { format!("Start {}. ", named(silent)) };
     let step = match (silent, without_data) {
-        ([], _) if others_have_all && !damaged.is_empty() && ensemble.is_voter(longest_log) => format!(
-            "{PUT_BACK}. Otherwise, only if {damaged} never served without the other voters and none of those has an \
-             old copy of its disk: stop {damaged}, move version-2 away there and start again",
+        _ if others_have_all && !damaged.is_empty() && ensemble.is_voter(longest_log) => format!(
+            "{start}{PUT_BACK}. Otherwise, only if {damaged} never served without the other voters and none of those has \
+             an old copy of its disk: stop {damaged}, move version-2 away there and start again",
             damaged = named(damaged)
         ),
         ([], _) => {
@@ -197,12 +199,13 @@ fn too_few(
         }
         (_, []) => format!("Start {}, or repair the connection to the election port there", named(silent)),
         _ => format!(
-            "Start {}. {PUT_BACK}. {GO_BACK}. Only if none of this helps, choose the newest data that is left, \
-             {RESTORE_STEPS}",
-            named(silent)
+            "{start}{PUT_BACK}. {GO_BACK}. Only if none of this helps, choose the newest data that is left, \
+             {RESTORE_STEPS}"
         ),
     };
-    let needed = if ensemble.voters().any(|voter| ensemble.group(voter).is_some()) {
+    let needed = if !ensemble.voters().eq(members.last_seen().voters()) {
+        "a quorum of both the old and the new voters".into()
+    } else if ensemble.voters().any(|voter| ensemble.group(voter).is_some()) {
         "a quorum by groups and weights".into()
     } else {
         format!("{} of {} voters", ensemble.quorum_size(), ensemble.voters().count())
@@ -218,12 +221,13 @@ fn named(servers: &[ServerId]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_protocol::config::{Member, MemberKind};
+    use zebu_protocol::config::{Ensemble, Member, MemberKind};
 
     #[test]
     fn the_warning_names_the_voters_that_are_missing_and_the_step_that_helps() {
         let member = |id| (ServerId(id), Member::new(MemberKind::Participant, format!("s{id}:2888:3888")));
-        let three = Ensemble::new((1..=3).map(member).collect());
+        let voters = |count| Membership { committed: Ensemble::new((1..=count).map(member).collect()), proposed: None };
+        let three = voters(3);
         let [one, two, last] = [1, 2, 3].map(ServerId);
 
         assert_eq!(
@@ -245,7 +249,13 @@ mod tests {
             assert!(before_restore.contains(PUT_BACK) && before_restore.contains(GO_BACK), "{text}");
         }
 
-        let pair = Ensemble::new((1..=2).map(member).collect());
+        let tie = too_few(&[last], &[two], &[two], one, &voters(4));
+        assert!(tie.contains("Start server 3.") && tie.contains("stop server 2, move"), "{tie}");
+
+        let growing = Membership { proposed: Some(voters(2).committed), ..voters(1) };
+        assert!(too_few(&[two], &[], &[], one, &growing).contains("both the old and the new voters"));
+
+        let pair = voters(2);
         for longest_log in [one, two] {
             let text = too_few(&[], &[two], &[two], longest_log, &pair);
             assert!(text.ends_with("stop server 2, move version-2 away there and start again"), "{text}");
