@@ -237,7 +237,7 @@ fn warn_of_overruled_members(peer: &Peer, cfg: &ZooCfg) {
     if !in_data.is_like(&listed) {
         warn!(
             "{}: the data has other members than the configuration; using those of the configuration. If that is a \
-             mistake, stop this server and list these: {}",
+             mistake, and the other servers take them over, stop all servers and list these: {}",
             cfg.file.display(),
             in_data.lines().trim_end().replace('\n', ", ")
         );
