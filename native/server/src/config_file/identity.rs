@@ -6,6 +6,7 @@ use super::members::{IdSource, ServerLine};
 use super::membership::{self, InitialMembers};
 use std::collections::BTreeMap;
 use std::path::Path;
+use zebu_config_file::members::lines_of;
 use zebu_config_file::members::{server_lines, stands_alone};
 use zebu_protocol::config::{Ensemble, Member, MemberKind, Reconfig};
 use zebu_protocol::id::ServerId;
@@ -36,7 +37,8 @@ impl Identity {
         };
 
         let standalone = stands_alone(keys, &members.servers)?;
-        let id = if standalone { only_member(&mut members) } else { id_source.id(data_dir, &members.servers, keys)? };
+        let id =
+            if standalone { only_member(&mut members) } else { member_id(&mut members, id_source, data_dir, keys)? };
 
         let reconfig = match (changes, standalone) {
             (false, _) => Reconfig::Disabled,
@@ -47,6 +49,21 @@ impl Identity {
         check_peer_type(keys, &members.servers, id, remarks)?;
         Ok(Identity { id, standalone, members, reconfig })
     }
+}
+
+/// The id of a server in an ensemble. While it is being added, only the proposed members have its line.
+fn member_id(
+    members: &mut InitialMembers,
+    source: IdSource,
+    data_dir: &Path,
+    keys: &mut Keys<'_>,
+) -> Result<ServerId, ConfigError> {
+    let mut lines = members.proposed.as_ref().map(lines_of).unwrap_or_default();
+    lines.extend(members.servers.clone());
+
+    let id = source.id(data_dir, &lines, keys)?;
+    members.servers.extend(lines.remove_entry(&id));
+    Ok(id)
 }
 
 /// The id of a standalone server. The core needs a member, so one is added if there is no `server.N` line.

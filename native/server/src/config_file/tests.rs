@@ -371,6 +371,8 @@ fn groups_weights_and_a_dynamic_file_are_read_and_checked() {
     let next = format!("{members}server.3=c:1:2:participant;2183\nversion=10000000b");
     fs::write(dir.path().join("zoo.cfg.dynamic.next"), next).expect("written");
     assert_eq!(load("").expect("valid").core().proposed.map(|e| e.version()), Some(0x1_0000_000b));
+    fs::write(dir.path().join("myid"), "3").expect("written");
+    assert_eq!(load("").expect("a server that is being added").client_port, Some(2183));
     fs::write(dir.path().join("zoo.cfg.dynamic.10000000a"), "version=5\n").expect("written");
     assert!(load("").is_err());
 }
