@@ -19,8 +19,9 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// The step that loses nothing, for a server that lacks data.
 const PUT_BACK: &str = "If a disk was not mounted or files were moved, stop that server, put them back, delete any zebu.damage and start it";
 
-/// The same, if that server is new.
-const GO_BACK: &str = "If you have changed the members, go back to the old ones, and change one voter at a time";
+/// The same after a change of the members. A quorum without data would serve an empty tree.
+const GO_BACK: &str = "If you have changed the members, and a quorum of the old ones still has its data, go back to \
+    those and change one voter at a time";
 
 /// Since when a server has been looking for a leader.
 #[derive(Debug, Default)]
@@ -135,11 +136,15 @@ fn explain(why: &NoLeader, peer: &Peer) -> Option<String> {
             let mut facts =
                 format!("the data of server {one} belongs to another ensemble than that of server {other}: {conflict}");
             if !without_data.is_empty() {
-                facts +=
-                    &format!(". Also, {} can't vote because of lost or missing data. {PUT_BACK}", named(without_data));
+                facts += &format!(". Also, {} can't vote because of lost or missing data", named(without_data));
             }
             Some(match silent.as_slice() {
-                [] => format!("{facts}. No data has a quorum. Choose the right one, {RESTORE_STEPS}"),
+                [] if without_data.is_empty() => {
+                    format!("{facts}. No data has a quorum. Choose the right one, {RESTORE_STEPS}")
+                }
+                [] => format!(
+                    "{facts}. No data has a quorum. {PUT_BACK}. Otherwise choose the right data, {RESTORE_STEPS}"
+                ),
                 _ => format!(
                     "{facts}. Start {}. The data that a quorum has will be served, and the other data is kept",
                     named(silent)
@@ -187,8 +192,8 @@ fn too_few(
     let start = if silent.is_empty() { String::new() } else { format!("Start {}. ", named(silent)) };
     let step = match (silent, without_data) {
         _ if others_have_all && !damaged.is_empty() && ensemble.is_voter(longest_log) => format!(
-            "{start}{PUT_BACK}. Otherwise, only if {damaged} never served without the other voters and none of those has \
-             an old copy of its disk: stop {damaged}, move version-2 away there and start again",
+            "{start}{PUT_BACK}. {GO_BACK}. Otherwise, only if {damaged} never served without the other voters and none \
+             of those has an old copy of its disk: stop {damaged}, move version-2 away there and start again",
             damaged = named(damaged)
         ),
         ([], _) => {
