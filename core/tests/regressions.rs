@@ -623,3 +623,13 @@ fn an_emptied_voter_does_not_elect_the_other_of_two_if_that_has_heard_of_a_third
     script.start(&[1]).run(6000).stop(&[3]).start_with(&[2], &[1, 2]).run(20_000);
     script.expect(json!({ "not": { "serving": 1 } })).play();
 }
+
+#[test]
+fn a_new_voter_replaces_one_of_two_but_not_two_of_three() {
+    let mut script = Script::running(json!({}), &[1, 2]);
+    script.stop(&[1, 2]).start_with(&[2, 4], &[2, 4]).write(&[2, 4]).play();
+
+    let mut script = Script::running(json!({}), THREE);
+    script.stop(&[2]).write(&[1, 3]).stop(&[1, 3]).start_with(&[2, 4], &[2, 4]).run(20_000);
+    script.expect(json!({ "not": { "serving": 2 } })).play();
+}

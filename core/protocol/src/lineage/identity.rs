@@ -98,6 +98,11 @@ impl Restore {
 }
 
 impl Identity {
+    /// The other servers that have ever taken part in this history.
+    pub(crate) fn members(&self) -> impl Iterator<Item = ServerId> {
+        self.known.keys().copied()
+    }
+
     pub(crate) fn knows(&self, server: ServerId) -> bool {
         self.known.contains_key(&server)
     }
@@ -156,9 +161,9 @@ impl Lineage {
     }
 
     /// Whether this server and `other` were the only two voters of its last epoch, so that each commit needed both.
-    pub(super) fn was_paired_with(&self, other: &Lineage) -> bool {
-        let Some(((own, _), (theirs, _))) = self.identity.own.zip(other.identity.own) else { return false };
-        self.current.is_some_and(|epoch| self.identity.voters == Some((epoch, VotersDigest::of_pair(own, theirs))))
+    pub(crate) fn was_paired_with(&self, other: ServerId) -> bool {
+        let Some((own, _)) = self.identity.own else { return false };
+        self.current.is_some_and(|epoch| self.identity.voters == Some((epoch, VotersDigest::of_pair(own, other))))
     }
 
     /// Whether the data is a restored backup, without any later transaction.

@@ -159,7 +159,8 @@ impl Lineage {
         let knows_its_end = self.current.is_some() || self.has_disk_id();
         // The only voter was that quorum, if it has already been the only one in the history that both share.
         let was_quorum = shared.and_then(|epoch| other.epochs.get(&epoch)).is_some_and(|start| start.alone);
-        let has_all_commits = was_quorum || (shared.is_some() && self.was_paired_with(other));
+        let was_partner = other.identity.own.is_some_and(|(server, _)| self.was_paired_with(server));
+        let has_all_commits = was_quorum || (shared.is_some() && was_partner);
         let needed = |alone: bool| if alone && knows_its_end && !has_all_commits { self.last } else { self.committed };
         // Apache's snapshots may be at the start of an epoch, which is no transaction.
         let is_transaction = |zxid: &Zxid| zxid.counter() != 0;

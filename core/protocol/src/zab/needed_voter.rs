@@ -6,7 +6,7 @@
 //!
 //! That only holds if no other voters have written these histories. With a longer list, a server that is no longer
 //! listed may have the only copy of a commit. So the lineage records the voters. A new voter has lost nothing, and
-//! needs no such proof.
+//! only needs to know that no earlier member is left out.
 
 use crate::collections::BTreeSet;
 use crate::config::Ensemble;
@@ -151,9 +151,13 @@ impl PeerState {
         is_proven.then_some((epoch, info.lineage.last))
     }
 
-    /// Whether this server has never had data of that history.
+    /// Whether this server has never had data of that history, and takes the place of nobody who may have more of it.
     fn is_new_to(&self, theirs: &Lineage) -> bool {
         let Some(own) = &self.lineage else { return false };
-        !self.recovering && theirs.identity.was_replicated && !theirs.identity.knew_earlier_disk_of(&own.identity)
+        let is_new = !self.recovering && !theirs.identity.knew_earlier_disk_of(&own.identity);
+
+        let keeps_members = theirs.identity.members().all(|member| self.members.member(member).is_some());
+        let has_all_commits = theirs.identity.members().any(|member| theirs.was_paired_with(member));
+        is_new && theirs.identity.was_replicated && (keeps_members || has_all_commits)
     }
 }
