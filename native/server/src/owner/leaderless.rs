@@ -13,6 +13,9 @@ use zebu_protocol::zab::{NoLeader, Peer, Role};
 /// Elections usually take less than a second.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
+/// A quick disk has finished what it was writing after this time.
+const SYNC_GRACE: Duration = Duration::from_millis(500);
+
 /// How often the same cause is repeated.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -28,6 +31,8 @@ const GO_BACK: &str = "If you have changed the members, and a quorum of the old 
 pub struct Leaderless {
     since: Option<Instant>,
     check_at: Option<Instant>,
+    /// Whether the last check found the disk busy.
+    was_disk_busy: bool,
     /// The last cause that was logged, and when.
     warned: Option<(String, Instant)>,
 }
@@ -41,6 +46,13 @@ impl Leaderless {
         }
         let since = *self.since.get_or_insert(now);
         if now < *self.check_at.get_or_insert(since + CHECK_INTERVAL) {
+            return;
+        }
+
+        let is_disk_busy = peer.why_no_leader(now) == Some(NoLeader::OwnDisk);
+        let was_disk_busy = std::mem::replace(&mut self.was_disk_busy, is_disk_busy);
+        if is_disk_busy && !was_disk_busy {
+            self.check_at = Some(now + SYNC_GRACE);
             return;
         }
         self.check_at = Some(now + CHECK_INTERVAL);
