@@ -75,9 +75,29 @@ impl Peer {
     /// quorum for ever. So beside them, such a server names nobody.
     pub(super) fn opening_vote(&self, now: Instant) -> Vote {
         let own = self.state.own_vote();
-        let is_mixed =
-            self.state.edition.has_contacts() && self.state.known_voters().any(|(_, info)| info.contact.is_none());
-        if is_mixed && self.claimed_quorum(now) == Some(false) { Vote { leader: ServerId::NONE, ..own } } else { own }
+        if self.is_mixed() && self.claimed_quorum(now) == Some(false) {
+            Vote { leader: ServerId::NONE, ..own }
+        } else {
+            own
+        }
+    }
+
+    /// Whether this round began with another vote than it would now, and that still matters.
+    pub(super) fn has_outdated_vote(&self, voting: &Voting, now: Instant) -> bool {
+        // Apache's server gives up this one's vote for a better one by itself. If it is in its final wait, it would miss
+        // a new round, and follow a leader that no longer counts it.
+        let own = self.state.own_vote();
+        let has_same_history = (voting.own.epoch, voting.own.zxid) == (own.epoch, own.zxid);
+        let is_outvoted = own.leader == self.state.config.id && self.state.is_better_vote(&voting.proposal, &own);
+        if self.is_mixed() && has_same_history && is_outvoted {
+            return false;
+        }
+        voting.own != self.opening_vote(now)
+    }
+
+    /// Whether a voter can't read contacts.
+    fn is_mixed(&self) -> bool {
+        self.state.edition.has_contacts() && self.state.known_voters().any(|(_, info)| info.contact.is_none())
     }
 
     /// The vote that replaces all relayed ones, once they have failed.

@@ -30,7 +30,7 @@
 //! | 13 | End the final wait when all voters agree or are known to be stopped, unless Apache's server wins. Keep dialling a leader that still waits. | No better vote can come. | `votes.rs`, `../learner/` |
 //! | 14 | A repeated vote doesn't prolong the final wait. Tell an observer each vote once. | Neither would end beside a server that keeps asking. | `votes.rs`, `admission.rs` |
 //! | 15 | Begin a new round if your candidate withdraws. Without a candidate, join a lower round. | That round can't succeed. | `admission.rs` |
-//! | 16 | Begin a new round if your own vote changes. | Others may have adopted the old one. | this one |
+//! | 16 | Begin a new round if your own vote changes. Beside Apache's server, not while you support a better one. | Others may have adopted the old one. | this one |
 //! | 17 | As a leader, stand down for a later promise or a longer log. | That server could never follow. | `../leader/` |
 //! | 18 | If you have lost data, don't stand, and vote only for a history that has all that you had. | You may have acknowledged a commit. | `../data_loss.rs`, `../needed_voter.rs` |
 //! | 19 | With an empty disk, rely only on notifications written after your start. | An older one may precede promises that you have lost. | `../freshness.rs` |
@@ -345,7 +345,7 @@ impl Peer {
         let is_foreign =
             |(from, b): (&_, &Ballot)| self.state.is_foreign(*from) || self.state.is_foreign(b.vote.leader);
         let is_invalid = voting.ballots.iter().chain(&voting.established_votes).any(is_foreign);
-        let is_outdated = is_invalid || (self.state.knows_peers() && voting.own != self.opening_vote(cx.now.mono));
+        let is_outdated = is_invalid || (self.state.knows_peers() && self.has_outdated_vote(voting, cx.now.mono));
 
         if is_outdated {
             self.role = Role::Looking(Election::waiting(None));

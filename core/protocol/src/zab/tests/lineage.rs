@@ -285,3 +285,17 @@ fn an_empty_server_in_the_place_of_apaches_is_not_new() {
     let empty: Lineage = "log=0,0 disk=2,1".parse().unwrap();
     assert!(one.peer.lineage().unwrap().identity.knew_earlier_disk_of(&empty.identity));
 }
+
+#[test]
+fn a_server_begins_no_round_when_apaches_servers_leave_it_for_its_own_candidate() {
+    let mut one = with_data(3, 5);
+    for voter in [1, 2] {
+        one.hear(voter, note(Looking, voter, (1, z(1, 2)), 1));
+    }
+    one.peer.doubts.has_waited = true;
+
+    for voter in [5, 1] {
+        one.hear(voter, note(Looking, 5, (1, z(1, 2)), 1));
+    }
+    assert_eq!((one.peer.round, one.peer.vote().leader), (1, ServerId(5)));
+}
