@@ -84,7 +84,8 @@ pub fn my_id(data_dir: &Path, servers: &BTreeMap<ServerId, ServerLine>) -> Resul
     if !servers.contains_key(&ServerId(id)) {
         return Err(wrong(format!(
             "the id is {id}, but there is no server.{id} line; the configured server ids are {ids}. If this server is \
-             new, list it and the members in zoo.cfg, without a dynamicConfigFile line"
+             new, or was just removed and the others still wait for it, list it and the members in zoo.cfg, without a \
+             dynamicConfigFile line"
         )));
     }
     Ok(ServerId(id))
