@@ -99,8 +99,10 @@ impl MembershipFiles {
         let committed = &members.committed;
         if committed.version() != 0 {
             let dynamic = beside(&self.zoo_cfg, &format!("{DYNAMIC}.{:x}", committed.version()));
-            if !dynamic.exists() {
-                files::write_whole_like(&dynamic, &self.zoo_cfg, with_sum(&committed.lines()).as_bytes())?;
+            // A file of this version may have 0.0.0.0 for a host that is known by now.
+            let content = with_sum(&committed.lines());
+            if !fs::read(&dynamic).is_ok_and(|stored| stored == content.as_bytes()) {
+                files::write_whole_like(&dynamic, &self.zoo_cfg, content.as_bytes())?;
             }
             // A crash may have happened between writing the two files.
             if self.update_zoo_cfg(&dynamic, committed)? {

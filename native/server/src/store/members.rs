@@ -124,6 +124,7 @@ mod tests {
         for (known, leaders, stored) in [("a", "0.0.0.0", "a"), ("[fd00::1]", "[::]", "[fd00::1]"), ("a", "b", "b")] {
             let dir = tempfile::tempdir().unwrap();
             std::fs::write(dir.path().join("zoo.cfg"), "").unwrap();
+            std::fs::write(dir.path().join("zoo.cfg.dynamic.1"), list(leaders, 1).lines()).unwrap();
             let files = MembershipFiles::new(&dir.path().join("zoo.cfg"), ServerId(2));
 
             let members = Membership { committed: list(leaders, 1), proposed: None };
