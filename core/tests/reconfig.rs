@@ -227,16 +227,40 @@ fn a_server_keeps_its_configuration_after_a_restart() {
     lab.press(&Command::Restart { server: s(3) });
     lab.pass(5000);
     assert_eq!(lab.world.leader(), None);
-    assert_eq!(
-        lab.known(),
-        [(ids(&[1, 3, 4]), vec![], false), (ids(&[1, 3, 4]), vec![], false)],
-        "2 was reply_error by 3"
-    );
+    assert_eq!(lab.known(), [(ids(&[1, 3, 4]), vec![], false), (ids(&[1, 3, 4]), vec![], false)], "2 was told by 3");
     lab.press(&Command::Restart { server: s(4) });
     lab.pass(5000);
     assert_ne!(lab.world.leader(), None);
     lab.press(&Command::Restart { server: s(1) });
     lab.agree_on(&[1, 3, 4], &[]);
+}
+
+#[test]
+fn a_crash_just_after_a_removal_leaves_a_quorum_without_the_removed_voters() {
+    let cases: [(u32, &[i64], &[i64]); 3] = [(4, &[1], &[3, 4]), (4, &[1, 2], &[3, 4]), (5, &[1, 2], &[4, 5])];
+    for (servers, removed, restarted) in cases {
+        let mut lab = Lab::new(servers, 0);
+        let leader = lab.world.leader().unwrap();
+        assert!(restarted.contains(&leader.0));
+
+        lab.reconfig(&[], removed);
+        let deadline = lab.world.now() + std::time::Duration::from_secs(5);
+        let activates = |record: &TraceRecord| {
+            matches!(record.event, TraceEvent::Note { what: ProtocolEvent::ConfigActivated { .. }, .. })
+        };
+        while !lab.world.trace().iter().any(activates) {
+            lab.world.step_within(Some(deadline)).expect("the change is committed");
+        }
+
+        for id in 1..=servers {
+            lab.press(&Command::Kill { server: s(id.into()) });
+        }
+        for id in restarted {
+            lab.press(&Command::Restart { server: s(*id) });
+        }
+        lab.pass(5000);
+        assert!(lab.world.leader().is_some(), "{servers} servers: {}", lab.world.summary());
+    }
 }
 
 #[test]

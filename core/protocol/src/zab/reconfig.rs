@@ -17,7 +17,7 @@
 
 use crate::config::{Ensemble, Member, MemberKind, Membership};
 use crate::effect::{Effects, Record};
-use crate::id::{Epoch, ServerId, Zxid};
+use crate::id::{Epoch, Lsn, ServerId, Zxid};
 use crate::lineage::{Lineage, Relation};
 use crate::protocol_event::ProtocolEvent;
 use crate::zab::Peer;
@@ -303,6 +303,29 @@ impl PeerState {
         self.members.proposed.as_ref().is_some_and(|e| !is_first(e) && e.version() == zxid.0)
     }
 
+    /// Whether `zxid` is the open reconfiguration, keeps this leader, and removes another voter.
+    pub(super) fn removes_follower(&self, zxid: Zxid) -> bool {
+        let next = self.members.last_seen();
+        self.is_open_change(zxid)
+            && self.edition.records_identity()
+            && self.keeps_leader()
+            && self.members.committed.voters().any(|voter| next.member(voter).is_none())
+    }
+
+    /// A removed voter doesn't start again, so it can't help to elect a leader for a change that still seems open. The
+    /// leader therefore stores the new members before anybody hears of the commit, as Apache's does.
+    pub(super) fn store_open_change_as_committed(&mut self, fx: &mut Effects) -> Lsn {
+        let members = Membership { committed: self.members.last_seen().clone(), proposed: None };
+        self.store(Record::Membership(Box::new(members)), fx)
+    }
+
+    /// Whether this server remains a voter at the same address.
+    fn keeps_leader(&self) -> bool {
+        let (me, next) = (self.config.id, self.members.last_seen());
+        let place = |ensemble: &Ensemble| ensemble.member(me).map(|m: &Member| m.address.clone());
+        next.is_voter(me) && place(next) == place(&self.members.committed)
+    }
+
     /// The leader after the open reconfiguration is committed. This leader, if it remains a voter at the same address.
     /// Otherwise one of `acked` that has acknowledged as much as possible of the transactions after it.
     pub(super) fn designated_leader<'a>(
@@ -311,8 +334,7 @@ impl PeerState {
         later_acks: impl IntoIterator<Item = &'a crate::collections::BTreeSet<ServerId>>,
     ) -> ServerId {
         let (me, next) = (self.config.id, self.members.last_seen());
-        let place = |ensemble: &Ensemble| ensemble.member(me).map(|m: &Member| m.address.clone());
-        if next.is_voter(me) && place(next) == place(&self.members.committed) {
+        if self.keeps_leader() {
             return me;
         }
         let mut able: Vec<ServerId> = acked.into_iter().filter(|s| *s != me && next.may_lead(*s)).collect();

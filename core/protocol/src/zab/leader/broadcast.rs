@@ -86,6 +86,12 @@ impl Leader {
     /// Any later leader's quorum shares a server with this one, so the transaction can't be lost. The order matters
     /// because each transaction was prepared against the state after those before it.
     pub(in crate::zab) fn commit_acknowledged(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) {
+        match self.storing_members {
+            Some(lsn) if state.synced < lsn => return,
+            Some(_) => self.commit_first(state, cx),
+            None => {}
+        }
+
         while let Some((next, acks)) = self.outstanding.first_key_value() {
             let enough = (state.members.commits(*next, acks) && state.excludes_other_leaders(acks))
                 || (state.breaks(BrokenRule::OldQuorumOnly) && state.members.committed.has_quorum(acks))
@@ -94,13 +100,19 @@ impl Leader {
                 break;
             }
 
-            let Some((next, acks)) = self.outstanding.pop_first() else { break };
-            self.commit(state, next, &acks, cx);
+            if state.removes_follower(*next) {
+                self.storing_members = Some(state.store_open_change_as_committed(cx.fx));
+                break;
+            }
+            self.commit_first(state, cx);
         }
     }
 
-    /// Sends COMMIT to the followers and INFORM to the observers, then applies the transaction.
-    fn commit(&mut self, state: &mut PeerState, zxid: Zxid, acks: &BTreeSet<ServerId>, cx: &mut StepContext<'_>) {
+    /// Sends the first proposal's COMMIT to the followers and its INFORM to the observers, then applies it.
+    pub(super) fn commit_first(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) {
+        let Some((zxid, acks)) = self.outstanding.pop_first() else { return };
+        self.storing_members = None;
+
         debug_assert_eq!(state.history.next_uncommitted().map(|entry| entry.zxid), Some(zxid), "commits are in order");
         debug_assert!(self.designated_leader.is_none(), "a leader that has named its successor commits nothing");
 

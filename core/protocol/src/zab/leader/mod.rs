@@ -59,6 +59,9 @@ pub struct Leader {
     /// The next leader after a reconfiguration. Once it is set, this leader commits nothing more, and only waits until
     /// its learners know about it.
     designated_leader: Option<ServerId>,
+    /// The first proposal removes a voter and has its quorum. Its commit waits for this write of the new members.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
+    storing_members: Option<Lsn>,
 }
 
 #[derive(Clone, Debug)]
@@ -89,6 +92,7 @@ impl Leader {
             outstanding: BTreeMap::new(),
             last_proposed: Zxid::ZERO,
             designated_leader: None,
+            storing_members: None,
         }
     }
 
@@ -227,6 +231,11 @@ impl Leader {
         msg: PeerMsg,
         cx: &mut StepContext<'_>,
     ) -> RoleOutcome {
+        // A learner that returns loses what is not committed, but the stored members rely on its acknowledgement.
+        if self.storing_members.is_some() && !self.has(conn) {
+            self.commit_first(state, cx);
+        }
+
         let promised = match &msg {
             _ if self.has(conn) => None,
             PeerMsg::FollowerInfo { accepted, info } if state.members.member(info.server).is_some() => Some(*accepted),
