@@ -126,7 +126,8 @@ fn explain(why: &NoLeader, peer: &Peer) -> Option<String> {
         )),
         NoLeader::QuorumPort(server) => Some(format!(
             "server {server} was elected, but this server can't connect to its quorum port, the first port in \
-             server.{server}. Check that the host in that line resolves, and open that port"
+             server.{server}. Check that the host in that line resolves, and open that port. If it is open, read in the \
+             log of server {server} why it doesn't lead"
         )),
         NoLeader::LeaderOutOfReach { leader, follower, .. } => Some(format!(
             "server {follower} follows server {leader}, which this server can't reach. Repair the connection to both \

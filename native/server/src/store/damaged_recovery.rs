@@ -62,7 +62,8 @@ pub fn recover_in_ensemble(
         DiskIntegrity::Empty if !autocreate => {
             warn!(
                 "the data directory is empty and the file \"initialize\" does not exist, so this server will not vote \
-                 until it has synced with a leader"
+                 until it has synced with a leader. If the other voters have all data but are no quorum without it, create \
+                 that file in dataDir and restart this server"
             );
             DiskIntegrity::Lost { known: Zxid::ZERO }
         }

@@ -294,7 +294,7 @@ impl Peer {
                     }
                 }
                 Err(why) => {
-                    let is_refused = matches!(why, Unreachable::Refused(_));
+                    let is_refused = matches!(why, Unreachable::Refused(_) | Unreachable::Wildcard(_));
                     self.reach.failed(why.to_string());
                     if is_refused {
                         deliver(Input::Refused { by: self.id });

@@ -49,7 +49,11 @@ impl Place {
         preference.connect(&self.host, self.port, limit).await.map_err(|error| match error {
             ConnectError::NoAddress(e) => Unreachable::NoAddress(self.host.clone(), e.to_string()),
             ConnectError::Failed(e) if e.kind() == io::ErrorKind::ConnectionRefused => {
-                Unreachable::Refused(self.clone())
+                if self.is_wildcard() {
+                    Unreachable::Wildcard(self.clone())
+                } else {
+                    Unreachable::Refused(self.clone())
+                }
             }
             ConnectError::Failed(e) => Unreachable::Failed(self.clone(), e.to_string()),
             ConnectError::Silent => Unreachable::Silent(self.clone()),
@@ -69,6 +73,12 @@ pub enum Unreachable {
     /// The connection was refused.
     #[error("connection refused at {0}; is the server running?")]
     Refused(Place),
+    /// The connection was refused by this machine itself.
+    #[error(
+        "connection refused at {0}, which means this machine; if the server runs on another one, write its host into its \
+         server.N line here, also in the dynamic configuration file, and restart"
+    )]
+    Wildcard(Place),
     /// The host name can't be resolved.
     #[error("can't resolve the host name {0} ({1})")]
     NoAddress(String, String),
