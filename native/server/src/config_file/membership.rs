@@ -88,13 +88,15 @@ impl MembershipFiles {
     }
 
     /// Writes the members durably. After a crash, the files have either the old members with the proposal or the new ones.
+    /// That takes several syncs, so it calls `on_progress` after each file.
     ///
     /// # Errors
     /// A file can't be written.
-    pub fn write(&self, members: &Membership) -> Result<(), FileError> {
+    pub fn write(&self, members: &Membership, on_progress: &dyn Fn()) -> Result<(), FileError> {
         let next = beside(&self.zoo_cfg, &format!("{DYNAMIC}.next"));
         if let Some(proposed) = &members.proposed {
             files::write_whole_like(&next, &self.zoo_cfg, with_sum(&proposed.text()).as_bytes())?;
+            on_progress();
         }
         let committed = &members.committed;
         if committed.version() != 0 {
@@ -103,9 +105,10 @@ impl MembershipFiles {
             let content = with_sum(&committed.lines());
             if !fs::read(&dynamic).is_ok_and(|stored| stored == content.as_bytes()) {
                 files::write_whole_like(&dynamic, &self.zoo_cfg, content.as_bytes())?;
+                on_progress();
             }
             // A crash may have happened between writing the two files.
-            if self.update_zoo_cfg(&dynamic, committed)? {
+            if self.update_zoo_cfg(&dynamic, committed, on_progress)? {
                 info!(
                     "wrote the server list (configuration version {:x}) to {}",
                     committed.version(),
@@ -127,7 +130,7 @@ impl MembershipFiles {
 
     /// Puts the name of the dynamic file into `zoo.cfg` and removes what is now in that file. Keeps everything else. Returns
     /// whether `zoo.cfg` has changed.
-    fn update_zoo_cfg(&self, dynamic: &Path, members: &Ensemble) -> Result<bool, FileError> {
+    fn update_zoo_cfg(&self, dynamic: &Path, members: &Ensemble, on_progress: &dyn Fn()) -> Result<bool, FileError> {
         // Bytes, so that comments in a legacy encoding stay as they are.
         let original = fs::read(&self.zoo_cfg).map_err(FileError::new("can't read", &self.zoo_cfg))?;
         let text = normalize(&original);
@@ -156,6 +159,7 @@ impl MembershipFiles {
         }
         if held_members {
             files::write_whole_like(&beside(&self.zoo_cfg, ".bak"), &self.zoo_cfg, &original)?;
+            on_progress();
         }
         let dynamic = std::path::absolute(dynamic).map_err(FileError::new("can't find", dynamic))?;
         let path = dynamic.display().to_string().replace('\\', "\\\\");
@@ -163,6 +167,7 @@ impl MembershipFiles {
         let changed = kept != text;
         if changed {
             files::write_whole(&self.zoo_cfg, &kept)?;
+            on_progress();
         }
         Ok(changed)
     }
@@ -243,11 +248,11 @@ mod tests {
         fs::write(&path, before).expect("written");
         let files = MembershipFiles::new(&path, ServerId(1));
         let first = ensemble(0x1_0000_0000);
-        files.write(&Membership { committed: ensemble(0), proposed: Some(first.clone()) }).expect("written");
+        files.write(&Membership { committed: ensemble(0), proposed: Some(first.clone()) }, &|| {}).expect("written");
         let read = |name: &str| fs::read_to_string(dir.path().join(name));
         assert_eq!(read("zoo.cfg.dynamic.next").expect("there"), with_sum(&first.text()));
         assert_eq!(read("zoo.cfg").expect("there"), before, "nothing is committed yet");
-        files.write(&Membership { committed: first.clone(), proposed: None }).expect("written");
+        files.write(&Membership { committed: first.clone(), proposed: None }, &|| {}).expect("written");
         assert_eq!(read("zoo.cfg.dynamic.100000000").expect("there"), with_sum(&first.lines()));
         let named = format!("dynamicConfigFile={}\n", dir.path().join("zoo.cfg.dynamic.100000000").display());
         assert_eq!(read("zoo.cfg").expect("there"), format!("# mine\ntickTime=2000\ndataDir=/d\n{named}"));
@@ -255,10 +260,10 @@ mod tests {
         assert!(read("zoo.cfg.dynamic.next").is_err());
         // Again, after a crash between the two files: zoo.cfg doesn't have the new file's name yet.
         fs::write(&path, before).expect("written");
-        files.write(&Membership { committed: first.clone(), proposed: None }).expect("written");
+        files.write(&Membership { committed: first.clone(), proposed: None }, &|| {}).expect("written");
         assert_eq!(read("zoo.cfg").expect("there"), format!("# mine\ntickTime=2000\ndataDir=/d\n{named}"));
         // The next one: only the line changes, the copy stays.
-        files.write(&Membership { committed: ensemble(0x1_0000_0007), proposed: None }).expect("written");
+        files.write(&Membership { committed: ensemble(0x1_0000_0007), proposed: None }, &|| {}).expect("written");
         let text = read("zoo.cfg").expect("there");
         assert!(
             text.ends_with("zoo.cfg.dynamic.100000007\n") && text.matches("dynamicConfigFile").count() == 1,
@@ -276,7 +281,9 @@ mod tests {
             fs::write(&path, "clientPort=2181\nclientPortAddress=127.0.0.1\n").expect("written");
             let text = format!("server.1=h1:1:2:participant;{client}\n");
             let committed = Ensemble::parse(&text).expect("valid").with_version(0x1_0000_0000);
-            MembershipFiles::new(&path, ServerId(1)).write(&Membership { committed, proposed: None }).expect("written");
+            MembershipFiles::new(&path, ServerId(1))
+                .write(&Membership { committed, proposed: None }, &|| {})
+                .expect("written");
             let text = fs::read_to_string(&path).expect("there");
             assert_eq!(text.contains("clientPortAddress=127.0.0.1"), stays, "{client}: {text}");
             assert!(!text.contains("clientPort="), "{text}");
@@ -289,7 +296,7 @@ mod tests {
         let path = dir.path().join("zoo.cfg");
         fs::write(&path, b"\xef\xbb\xbfserver.1=h1:1:2\r\n# Gr\xf6\xdfe\r\n").expect("written");
         let members = Membership { committed: ensemble(1), proposed: None };
-        MembershipFiles::new(&path, ServerId(1)).write(&members).expect("written");
+        MembershipFiles::new(&path, ServerId(1)).write(&members, &|| {}).expect("written");
         assert!(fs::read(&path).expect("there").starts_with(b"# Gr\xf6\xdfe\ndynamicConfigFile="));
     }
 
@@ -304,7 +311,7 @@ mod tests {
         let next = right.clone().with_version(0x1_0000_0009);
         fs::write(&zoo_cfg, "tickTime=2000\n").expect("written");
         let files = MembershipFiles::new(&zoo_cfg, ServerId(1));
-        files.write(&Membership { committed: right.clone(), proposed: Some(next.clone()) }).expect("written");
+        files.write(&Membership { committed: right.clone(), proposed: Some(next.clone()) }, &|| {}).expect("written");
         let entries = properties::parse(&zoo_cfg, &fs::read(&zoo_cfg).expect("read")).expect("valid");
         let read = || dynamic_file(&zoo_cfg, &mut Keys::new(&zoo_cfg, &entries));
         let mut refused = 0;

@@ -37,13 +37,13 @@ impl MemberStore {
     }
 
     /// Stores the members durably. Fails only if the data directory can't be written either.
-    pub(super) fn write(&mut self, members: &Membership) -> Result<(), FileError> {
+    pub(super) fn write(&mut self, members: &Membership, on_progress: &dyn Fn()) -> Result<(), FileError> {
         let members = &Membership {
             committed: with_known_hosts(&members.committed, &self.listed),
             proposed: members.proposed.as_ref().map(|proposed| with_known_hosts(proposed, &self.listed)),
         };
 
-        if let Err(failure) = self.files.write(members) {
+        if let Err(failure) = self.files.write(members, on_progress) {
             error!(
                 "{failure}. The new list of members is saved in the data directory, but not in the configuration \
                  files: if the server started with an empty data directory, it would use the old list. Make the \
@@ -128,7 +128,7 @@ mod tests {
             let files = MembershipFiles::new(&dir.path().join("zoo.cfg"), ServerId(2));
 
             let members = Membership { committed: list(leaders, 1), proposed: None };
-            MemberStore::with(files, list(known, 0), dir.path()).write(&members).unwrap();
+            MemberStore::with(files, list(known, 0), dir.path()).write(&members, &|| {}).unwrap();
             let text = std::fs::read_to_string(dir.path().join("zoo.cfg.dynamic.1")).unwrap();
             assert_eq!(Ensemble::parse(&text).unwrap(), list(stored, 0));
         }
@@ -141,7 +141,7 @@ mod tests {
         let started_with = |listed| MemberStore::with(read_only.clone(), listed, dir.path());
 
         let members = Membership { committed: list("b", 0x1_0000_0005), proposed: Some(list("c", 0x1_0000_0009)) };
-        started_with(list("a", 0)).write(&members).unwrap();
+        started_with(list("a", 0)).write(&members, &|| {}).unwrap();
         assert_eq!(started_with(list("a", 0)).missed().unwrap(), Some(members));
 
         assert_eq!(started_with(list("staging", 0)).missed().unwrap(), None);

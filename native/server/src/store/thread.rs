@@ -16,6 +16,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 use tracing::info;
+use zebu_protocol::config::Membership;
 use zebu_protocol::effect::Record;
 use zebu_protocol::id::{Epoch, Lsn, Zxid};
 use zebu_protocol::input::Input;
@@ -247,9 +248,7 @@ impl Executor {
                 self.log.sync()?;
                 damage_marker::unmark(&self.settings.snapshot_dir, &self.settings.log_dir)
             }
-            Record::Membership(members) => {
-                self.settings.membership.as_mut().map_or(Ok(()), |store| store.write(&members))
-            }
+            Record::Membership(members) => self.write_members(&members),
             Record::Install { zxid, body } => {
                 info!("replacing all data with the leader's state at {zxid}");
                 self.snapshot = None;
@@ -260,6 +259,16 @@ impl Executor {
                 self.settings.check.list_logs()
             }
         }
+    }
+
+    fn write_members(&mut self, members: &Membership) -> Result<(), FileError> {
+        let Some(store) = &mut self.settings.membership else { return Ok(()) };
+
+        // No further record is durable yet, but without a report a slow disk would be taken for a hung one.
+        store.write(members, &|| {
+            (self.deliver)(Input::Synced { upto: Lsn(0) });
+            self.settings.backlog.remove(0, Instant::now());
+        })
     }
 
     fn restore(&mut self, file: &Path, zxid: Zxid, accepted: Epoch) -> Result<(), FileError> {

@@ -135,6 +135,25 @@ fn a_server_continues_if_it_cant_write_the_list_of_members() {
     assert_eq!(disk.last(), Ok(z(4)));
 }
 
+#[test]
+fn the_disk_reports_progress_after_each_file_of_the_members() {
+    let (disk, ..) = three();
+    let zoo_cfg = disk.folder.path().join("zoo.cfg");
+    fs::write(&zoo_cfg, "").expect("written");
+
+    let committed = zebu_protocol::config::Ensemble::parse("server.1=s1:1:2").expect("a configuration").with_version(1);
+    let files = crate::config_file::MembershipFiles::new(&zoo_cfg, ServerId(1));
+    let store = crate::store::members::MemberStore::with(files, committed.clone(), &disk.dir());
+    let (deliver, said) = channel();
+    let deliver = Arc::new(move |input| deliver.send(input).expect("the test listens"));
+    let storage = Storage::start(Settings { membership: Some(store), ..disk.settings() }, deliver).expect("a thread");
+
+    let members = Box::new(zebu_protocol::config::Membership { committed, proposed: None });
+    storage.store(vec![(Lsn(1), Record::Membership(members))]);
+    storage.stop();
+    assert_eq!(said.try_iter().collect::<Vec<_>>(), [0, 0, 1].map(|upto| Input::Synced { upto: Lsn(upto) }));
+}
+
 /// A leader's state that ends with transaction `n`.
 fn state(n: u32) -> Record {
     let mut tree = Tree::new();
