@@ -188,7 +188,7 @@ impl Peer {
 
         let followers = usable.into_iter().filter(|voter| log(voter) <= log(&me)).collect();
         let is_cut_off = info(&longest_log).is_some_and(|info| info.has_quorum() == Some(false));
-        (state.is_voter() && is_cut_off && !state.members.has_quorum(&followers))
+        (state.is_voter() && has_data(&me) && is_cut_off && !state.members.has_quorum(&followers))
             .then_some(NoLeader::LongerLog(longest_log))
     }
 }
