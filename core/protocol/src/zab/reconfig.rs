@@ -132,7 +132,7 @@ impl PeerState {
 
     /// Whether the history or the state contains this reconfiguration. A learner that gets no proposals only knows it
     /// from the leader, and the leader may lose it again.
-    fn holds(&self, change: &Ensemble, state_machine: &dyn StateMachine) -> bool {
+    pub(super) fn holds(&self, change: &Ensemble, state_machine: &dyn StateMachine) -> bool {
         let version = change.version();
         let held = || state_machine.membership_held().and_then(|text| Ensemble::parse(&text).ok());
         self.history.get(Zxid(version)).is_some() || held().is_some_and(|e| e.version() == version)
@@ -166,6 +166,20 @@ impl PeerState {
     fn store_config(&mut self, fx: &mut Effects) {
         let members = Box::new(self.members.clone());
         self.store(Record::Membership(members), fx);
+    }
+
+    /// Completes a logged change that leaves only this server, if the old members are no quorum without it. Nobody can
+    /// have decided otherwise then, and the removed voter may be gone.
+    pub(super) fn complete_change_alone(&mut self, cx: &mut StepContext<'_>) {
+        if !self.edition.records_identity() || !self.has_open_change() || !self.has_complete_history() {
+            return;
+        }
+
+        let (me, old, next) = (self.config.id, &self.members.committed, self.members.last_seen());
+        let others = old.voters().filter(|voter| *voter != me).collect();
+        if next.voters().eq([me]) && !old.has_quorum(&others) && self.holds(next, cx.state_machine) {
+            self.activate(next.clone(), cx);
+        }
     }
 
     /// Makes the state show the committed members. An open change in the state must stay there.

@@ -37,7 +37,7 @@
 //! | 20 | Ignore servers with another history. Elect nobody who lacks a known commit, and don't take the members in its files. | Zxids don't prove a common history. | `../foreign_data.rs`, `../reconfig.rs` |
 //! | 21 | With an empty disk, vote for the only copy of the data. | One server could never grow to three otherwise. | `../growth.rs` |
 //! | 22 | Count the quorums of shorter member lists too. | Each list could have its own leader. | `../member_lists.rs` |
-//! | 23 | As a future member with the longest log, show the open change to servers that lack it. | They could not vote for you, and you not for them. | `future_member.rs` |
+//! | 23 | As a future member with the longest log, show the open change to servers that lack it. As the one that remains of two, complete it. | They could not vote for you, and you not for them. The other may be gone. | `future_member.rs`, `../reconfig.rs` |
 //!
 //! The files named `earlier.rs` have the rules that only old links and recordings use.
 //!
@@ -296,6 +296,7 @@ impl Peer {
     /// It waits until all storage effects are durable. Otherwise the vote could name a history that a crash removes.
     pub(super) fn begin_election(&mut self, cx: &mut StepContext<'_>) {
         let Role::Looking(Election::Waiting { until, early }) = &mut self.role else { return };
+        self.state.complete_change_alone(cx);
         if until.is_some_and(|at| cx.now.mono < at) || !self.state.is_all_synced() {
             return;
         }

@@ -100,6 +100,18 @@ fn in_force(one: &TestPeer) -> Vec<Voters> {
     one.peer.members().in_force().map(|e| e.voters().collect()).collect()
 }
 
+#[test]
+fn the_last_voter_completes_an_open_change_only_if_the_others_were_no_quorum() {
+    let after_restart = |old: &[i64], new: &[i64]| {
+        let members = format!("{}version=1", text(old));
+        in_force(&among(ME, &members, &[(z(1, 1), Bytes::from(text(new)))]))
+    };
+
+    assert_eq!(after_restart(&[1, ME], &[ME]), [voters(&[ME])]);
+    assert_eq!(after_restart(&[1, ME], &[1]), [voters(&[1, ME]), voters(&[1])]);
+    assert_eq!(after_restart(&[1, ME, 3], &[ME]), [voters(&[1, ME, 3]), voters(&[ME])]);
+}
+
 /// While server 3 joins, it logs two reconfigurations without their commits. Since the second was proposed, the first
 /// must be committed. From then on, decisions need quorums of the first and the second.
 #[test]
