@@ -4,7 +4,7 @@ use zebu_core::config::{BrokenRule, MemberKind};
 use zebu_core::error::ZkError;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::{ProtocolEvent, StandDown};
-use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::command::{ClientId, Command, DiskDamage};
 use zebu_core::sim::spec::WorldSpec;
 use zebu_core::sim::trace::{TraceEvent, TraceRecord};
 use zebu_core::sim::view::DisplayState;
@@ -260,6 +260,28 @@ fn a_crash_just_after_a_removal_leaves_a_quorum_without_the_removed_voters() {
         }
         lab.pass(5000);
         assert!(lab.world.leader().is_some(), "{servers} servers: {}", lab.world.summary());
+    }
+}
+
+#[test]
+fn a_disk_that_is_lost_during_an_open_change_gets_its_data_back() {
+    for join in [&[][..], &[(2, OBSERVES)]] {
+        let mut lab = Lab::new(3, 0);
+        let leader = s(3);
+        assert_eq!(lab.world.leader(), Some(leader));
+        lab.ask("create /kept");
+        lab.pass(500);
+
+        lab.press(&Command::DiskDelay { server: leader, millis: 5000 });
+        lab.reconfig(join, if join.is_empty() { &[2] } else { &[] });
+        lab.pass(300);
+        lab.press(&Command::Kill { server: leader });
+        lab.press(&Command::Damage { server: leader, what: DiskDamage::Everything });
+        lab.press(&Command::DiskDelay { server: leader, millis: 0 });
+        lab.press(&Command::Restart { server: leader });
+
+        lab.settle();
+        assert!(lab.world.tree(leader).unwrap().exists("/kept"));
     }
 }
 

@@ -6,7 +6,7 @@
 
 use super::{Conflict, Lineage, OldestZnodes};
 use crate::collections::BTreeMap;
-use crate::config::Ensemble;
+use crate::config::{Ensemble, Membership};
 use crate::id::{Epoch, ServerId, Zxid};
 use crate::rng::Rng;
 use crate::state_hash::StateHash;
@@ -73,6 +73,19 @@ impl DiskId {
 impl VotersDigest {
     pub(crate) fn of(ensemble: &Ensemble) -> VotersDigest {
         VotersDigest::of_voters(ensemble.voters().map(|voter| (voter, ensemble.group(voter), ensemble.weight(voter))))
+    }
+
+    /// The same as that of the committed members, unless an open change has other voters.
+    pub(crate) fn in_force(members: &Membership) -> VotersDigest {
+        let (old, new) = (VotersDigest::of(&members.committed), VotersDigest::of(members.last_seen()));
+        if old == new {
+            return old;
+        }
+
+        let mut digest = StateHash::new();
+        digest.word(old.0);
+        digest.word(new.0);
+        VotersDigest(digest.finish())
     }
 
     fn of_pair(one: ServerId, other: ServerId) -> VotersDigest {

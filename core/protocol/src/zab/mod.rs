@@ -659,8 +659,8 @@ impl Peer {
         }
     }
 
-    fn notification(&self, contact: Option<Contact>, now: Instant) -> Notification {
-        let config = self.open_change_line(now).unwrap_or_default() + &self.state.members.committed.text();
+    fn notification(&self, to: ServerId, contact: Option<Contact>, now: Instant) -> Notification {
+        let config = self.open_change_line(to, now).unwrap_or_default() + &self.state.members.committed.text();
         let config = contact.map(|contact| contact.attach(&config)).unwrap_or(config);
         Notification {
             state: self.server_state(),

@@ -2,7 +2,7 @@
 //!
 //! They can't wait for a leader that the others elect. But if they are no quorum themselves, each earlier commit is on
 //! another disk too. So such a voter asks the others, and votes for no less than the best of their histories. A silent
-//! voter counts like one without data.
+//! voter counts like one without data. During an open change, they must be a quorum of neither the old nor the new voters.
 //!
 //! That only holds if no other voters have written these histories. With a longer list, a server that is no longer
 //! listed may have the only copy of a commit. So the lineage records the voters. A new voter has lost nothing, and
@@ -44,12 +44,21 @@ impl Peer {
 impl PeerState {
     /// The history continues under the present members.
     pub(super) fn record_voters(&mut self) {
-        let members = &self.members.committed;
-        let is_useful = self.edition.records_identity() && can_tie(members);
-        let voters = (self.current, VotersDigest::of(members));
+        let is_useful = self.edition.records_identity() && self.members.in_force().any(can_tie);
+        let voters = (self.current, VotersDigest::in_force(&self.members));
 
-        let is_certain = !self.has_open_change() && self.voters_with_other_lists().next().is_none();
+        let is_certain = self.voters_with_other_lists().next().is_none();
         self.set_voters((is_useful && is_certain).then_some(voters));
+    }
+
+    /// The leader of `epoch` has proposed a change. That says nothing about who has written another epoch.
+    pub(super) fn record_proposed_voters(&mut self, epoch: Epoch) {
+        let is_from_files = self.members.committed.version() == 0;
+        if epoch == self.current && self.has_complete_history() && !is_from_files {
+            self.record_voters();
+        } else {
+            self.forget_voters();
+        }
     }
 
     /// Other voters may continue the history without this server.
@@ -65,7 +74,10 @@ impl PeerState {
 
     /// At the start: the lineage is stored late, so it may have missed a reconfiguration.
     pub(super) fn recover_voters(&mut self) {
-        if self.has_open_change() || self.overruled_members.is_some() {
+        let recorded = self.lineage.as_ref().and_then(|own| own.identity.voters);
+        let is_outdated =
+            self.has_open_change() && recorded != Some((self.current, VotersDigest::in_force(&self.members)));
+        if is_outdated || self.overruled_members.is_some() {
             self.forget_voters();
         }
     }
@@ -78,21 +90,26 @@ impl PeerState {
 
         // If a repair is interrupted, the lineage may be ahead of the epoch file.
         let recorded = self.lineage.as_ref().and_then(|own| own.identity.voters);
-        recorded
-            .is_none_or(|(epoch, voters)| epoch < self.current || voters != VotersDigest::of(&self.members.committed))
+        recorded.is_none_or(|(epoch, voters)| epoch < self.current || !self.are_in_force(voters))
+    }
+
+    /// Whether these are the present voters, with or without the open change.
+    fn are_in_force(&self, voters: VotersDigest) -> bool {
+        voters == VotersDigest::of(&self.members.committed) || voters == VotersDigest::in_force(&self.members)
     }
 
     /// Gives this server its vote back if it is needed, and enough voters have answered. Returns whether it does.
     fn regain_needed_vote(&mut self, now: Instant) -> bool {
         let DiskIntegrity::Lost { known } = self.integrity else { return false };
-        if !self.edition.records_identity() || self.has_open_change() {
+        if !self.edition.records_identity() {
             return false;
         }
 
-        let members = &self.members.committed;
+        let members = &self.members;
         let (without_data, with_data) =
-            members.voters().partition(|voter| self.has_no_data(*voter) || self.is_absent(*voter, now));
-        if !self.is_voter() || members.has_quorum(&without_data) || members.has_quorum(&with_data) {
+            members.voters().into_iter().partition(|voter| self.has_no_data(*voter) || self.is_absent(*voter, now));
+        let may_have_lost_commits = members.in_force().any(|list| list.has_quorum(&without_data));
+        if !self.is_voter() || may_have_lost_commits || members.has_quorum(&with_data) {
             return false;
         }
 
@@ -112,7 +129,7 @@ impl PeerState {
         true
     }
 
-    fn has_no_data(&self, voter: ServerId) -> bool {
+    pub(super) fn has_no_data(&self, voter: ServerId) -> bool {
         let is_without = |lineage: &Lineage| lineage.has_disk_id() && lineage.is_blank() && lineage.epochs.is_empty();
         voter == self.config.id || self.peers.get(&voter).is_some_and(|info| is_without(&info.lineage))
     }
@@ -120,13 +137,15 @@ impl PeerState {
     /// With weights, two quorums may share only this server. Then an absent leader could still count its lost acknowledgement.
     fn is_absent(&self, voter: ServerId, now: Instant) -> bool {
         let is_heard = self.peers.get(&voter).is_some_and(|info| info.is_recent(&self.config, now));
-        !is_heard && self.history_of(voter).is_none() && self.members.committed.weight(voter).is_none()
+        !is_heard
+            && self.history_of(voter).is_none()
+            && self.members.in_force().all(|list| list.weight(voter).is_none())
     }
 
     /// `None` until each of these voters that has a weight has shown its history.
     fn best_history(&self, voters: &BTreeSet<ServerId>) -> Option<(Epoch, Zxid)> {
         let mut best = None;
-        for voter in voters.iter().copied().filter(|voter| self.members.committed.may_lead(*voter)) {
+        for voter in voters.iter().copied().filter(|voter| self.members.in_force().any(|list| list.may_lead(*voter))) {
             best = best.max(Some(self.history_of(voter)?));
         }
         best
@@ -141,13 +160,17 @@ impl PeerState {
 
         // Apache's server records no voters, and has no more than it votes for.
         if !info.lineage.has_disk_id() {
+            if self.has_open_change() {
+                return None;
+            }
             let vote = info.vote.filter(|vote| vote.leader != ServerId::NONE)?;
             return Some((vote.epoch, vote.zxid));
         }
 
         let epoch = info.lineage.current?;
-        let present = VotersDigest::of(&self.members.committed);
-        let is_proven = info.lineage.identity.voters == Some((epoch, present)) || self.is_new_to(&info.lineage);
+        let is_recorded =
+            info.lineage.identity.voters.is_some_and(|(of, voters)| of == epoch && self.are_in_force(voters));
+        let is_proven = is_recorded || (self.is_new_to(&info.lineage) && !self.has_open_change());
         is_proven.then_some((epoch, info.lineage.last))
     }
 

@@ -121,18 +121,18 @@ impl PeerState {
         let open = open.filter(|e| self.holds(e, cx.state_machine));
         let (version, voters, observers) = sides(&next);
         cx.fx.report(|| ProtocolEvent::ConfigProposed { version, voters, observers });
-        if !is_first(&next) {
-            self.forget_voters();
-        }
         self.members.proposed = Some(next);
         if !open.is_some_and(|open| self.activate(open, cx)) {
             self.store_config(cx.fx);
+        }
+        if self.has_open_change() {
+            self.record_proposed_voters(version.epoch());
         }
     }
 
     /// Whether the history or the state contains this reconfiguration. A learner that gets no proposals only knows it
     /// from the leader, and the leader may lose it again.
-    pub(super) fn holds(&self, change: &Ensemble, state_machine: &dyn StateMachine) -> bool {
+    fn holds(&self, change: &Ensemble, state_machine: &dyn StateMachine) -> bool {
         let version = change.version();
         let held = || state_machine.membership_held().and_then(|text| Ensemble::parse(&text).ok());
         self.history.get(Zxid(version)).is_some() || held().is_some_and(|e| e.version() == version)

@@ -158,13 +158,13 @@ impl Peer {
             self.doubts.told.insert(to, told);
             told.contact
         });
-        cx.fx.push(Effect::Notify { to, notification: self.notification(contact, cx.now.mono) });
+        cx.fx.push(Effect::Notify { to, notification: self.notification(to, contact, cx.now.mono) });
     }
 
     /// Asks `to` for its current notification.
     pub(in crate::zab) fn request_notification(&self, to: ServerId, cx: &mut StepContext<'_>) {
         let contact = self.state.edition.has_contacts().then(|| self.contact_with(to, cx.now.mono));
-        cx.fx.push(Effect::Notify { to, notification: self.notification(contact, cx.now.mono).inquiry() });
+        cx.fx.push(Effect::Notify { to, notification: self.notification(to, contact, cx.now.mono).inquiry() });
     }
 
     /// Sends what has changed to the servers that wait for it. In an election that goes well, nobody does.

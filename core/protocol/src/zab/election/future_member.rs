@@ -8,10 +8,12 @@
 //!
 //! A voter that has no open change takes it as proposed, for as long as the candidate sends it. That is safe: it only
 //! needs one more quorum then, and a leader drops a change that is not in its history.
+//!
+//! A voter without data gets the same line, to learn that it is needed: see `../needed_voter.rs`.
 
 use super::Election;
 use crate::config::Ensemble;
-use crate::id::Zxid;
+use crate::id::{ServerId, Zxid};
 use crate::time::Instant;
 use crate::zab::comment_lines::OPEN_CHANGE;
 use crate::zab::peer_info::PeerInfo;
@@ -20,11 +22,21 @@ use alloc::format;
 use alloc::string::String;
 
 impl Peer {
-    /// The line with the open change, if this server is a future member that could win a stalled election with it.
-    pub(in crate::zab) fn open_change_line(&self, now: Instant) -> Option<String> {
+    /// The line with the open change, if a stalled election needs `to` to know it.
+    pub(in crate::zab) fn open_change_line(&self, to: ServerId, now: Instant) -> Option<String> {
+        let next = self.state.members.proposed.as_ref()?;
+        let is_logged = self.state.history.get(Zxid(next.version())).is_some();
+        let has_lost_it = is_logged && self.state.has_no_data(to) && matches!(self.role, Role::Looking(_));
+
+        let is_needed = self.doubts.has_waited && (has_lost_it || self.could_lead_as_future_member(now));
+        is_needed.then(|| format!("{OPEN_CHANGE}{}\n", next.text().replace('\n', " ")))
+    }
+
+    fn could_lead_as_future_member(&self, now: Instant) -> bool {
         let (state, me) = (&self.state, self.state.config.id);
-        let is_future_member = state.is_eligible() && !state.members.committed.may_lead(me);
-        let next = state.members.proposed.as_ref().filter(|_| self.doubts.has_waited && is_future_member)?;
+        if !state.is_eligible() || state.members.committed.may_lead(me) {
+            return false;
+        }
 
         let own = state.own_vote();
         let could_follow = |(server, info): &(_, &PeerInfo)| {
@@ -32,12 +44,11 @@ impl Peer {
                 && info.candidacy(*server).is_some_and(|vote| (vote.epoch, vote.zxid) <= (own.epoch, own.zxid))
         };
         let voters = state.all_heard(now).filter(could_follow).map(|(server, _)| server).chain([me]).collect();
-        let could_lead = match self.role {
+        match self.role {
             Role::Looking(_) => own.leader == me && state.members.has_quorum(&voters),
             Role::Leading(_) => true,
             Role::Learning(_) => false,
-        };
-        could_lead.then(|| format!("{OPEN_CHANGE}{}\n", next.text().replace('\n', " ")))
+        }
     }
 
     /// Takes over the open change of a candidate, or drops it again. Returns whether the election has restarted for that.
