@@ -122,7 +122,8 @@ fn explain(why: &NoLeader, peer: &Peer) -> Option<String> {
         }
         NoLeader::LongerLog(server) => Some(format!(
             "server {server} has a longer log than this server, so it can't follow it, and it reaches too few voters to \
-             lead. Repair the links between server {server} and the other voters"
+             lead. Repair the links between server {server} and the other voters. If those work, the log of server \
+             {server} says which voters it needs"
         )),
         NoLeader::QuorumPort(server) => Some(format!(
             "server {server} was elected, but this server can't connect to its quorum port, the first port in \
