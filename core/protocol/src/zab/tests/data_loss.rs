@@ -112,6 +112,18 @@ fn the_last_voter_completes_an_open_change_only_if_the_others_were_no_quorum() {
     assert_eq!(after_restart(&[1, ME, 3], &[ME]), [voters(&[1, ME, 3]), voters(&[ME])]);
 }
 
+#[test]
+fn a_future_member_withdraws_when_it_hears_apaches_server() {
+    let members = format!("{}version=1", text(&[1, 3]));
+    let mut future = among(4, &members, &[(z(1, 1), Bytes::from(text(&[1, 3, 4])))]);
+    future.step(Input::Synced { upto: future.peer.state.last_lsn });
+    assert_eq!(future.peer.vote().leader, ServerId(4));
+
+    future.hear(1, note(ServerState::Looking, 1, (1, z(1, 1)), 1));
+    future.wait(Duration::from_secs(1));
+    assert_ne!(future.peer.vote().leader, ServerId(4));
+}
+
 /// While server 3 joins, it logs two reconfigurations without their commits. Since the second was proposed, the first
 /// must be committed. From then on, decisions need quorums of the first and the second.
 #[test]
