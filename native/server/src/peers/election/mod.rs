@@ -294,7 +294,7 @@ async fn greet(stream: TcpStream, remote: SocketAddr, peers: &Peers) -> Result<(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use peer::STABLE_CONNECTION_AGE;
+    use peer::{CALL_INTERVAL, STABLE_CONNECTION_AGE};
     use std::time::Duration;
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     use tokio::net::TcpListener;
@@ -398,6 +398,22 @@ mod tests {
                 other => panic!("{other:?} comes from no peer"),
             }
         }
+    }
+
+    #[tokio::test]
+    async fn calls_that_a_proxy_accepts_at_once_are_not_repeated_at_once() {
+        const CALLS: u32 = 5;
+        let ports = free_ports().await;
+        let proxy = TcpListener::bind(("127.0.0.1", ports[1])).await.expect("free");
+        let (one, _heard) = start(&config(1, ports).await).await;
+
+        let began = std::time::Instant::now();
+        let mut calls = Vec::new();
+        for round in 0..CALLS {
+            one.notify(ServerId(2), note(round.into()));
+            calls.push(timeout(TEST_TIMEOUT, proxy.accept()).await.expect("in time").expect("accepted"));
+        }
+        assert!(began.elapsed() >= CALL_INTERVAL * (CALLS - 2));
     }
 
     #[tokio::test]

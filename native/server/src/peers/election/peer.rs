@@ -41,6 +41,9 @@ const MAX_UNANSWERED_CALLS: u32 = 3;
 /// Connecting back takes about twice as long as the call that asked for it. The caller waits this many times as long.
 const CALL_BACK_FACTOR: u32 = 3;
 
+/// The least time between repeated calls. A proxy accepts a call at once, however long it takes to pass it on.
+pub const CALL_INTERVAL: Duration = Duration::from_millis(300);
+
 /// The pause before connecting to a peer that has refused the last connection because of TLS or SASL.
 const PAUSE_AFTER_REFUSAL: Duration = Duration::from_millis(200);
 
@@ -260,6 +263,7 @@ impl Peer {
 
     /// Opens connections when they are needed.
     pub async fn run(self: Arc<Self>, rules: Rules, deliver: Arc<Deliver>) {
+        let mut called_at = None;
         loop {
             self.wake.notified().await;
             // The core sends a notification on each new connection, which would open the next one at once.
@@ -291,6 +295,12 @@ impl Peer {
                     tokio::select! {
                         () = connected => {}
                         () = sleep((began.elapsed() * CALL_BACK_FACTOR).min(rules.connect_timeout)) => {}
+                    }
+
+                    // A call that is still on its way ends the new connection, which would cause the next call.
+                    let is_repeated = called_at.replace(began).is_some_and(|last| began - last < STABLE_CONNECTION_AGE);
+                    if is_repeated {
+                        sleep(CALL_INTERVAL).await;
                     }
                 }
                 Err(why) => {
