@@ -8,6 +8,7 @@ import socket
 import time
 import unittest
 
+from kazoo.protocol.serialization import Connect
 from kazoo.protocol.states import EventType
 
 from ensemble import PATIENCE, Ensemble, EnsembleTest, wait_for
@@ -500,11 +501,15 @@ class Measured(Operated):
     def test_connections_are_counted(self):
         before = monitor(self.follower)
         client = self.client_of(self.follower)
-        kept = client.client_id
+        session, password = client.client_id
         with socket.create_connection(("127.0.0.1", self.follower.client_port)):
             pass
-        taken_up = self.ensemble.client(self.follower, client_id=kept)
-        self.addCleanup(taken_up.stop)
+
+        # Two kazoo clients would keep taking the session from each other.
+        request = bytes(Connect(0, 0, 10_000, session, password, False).serialize())
+        with socket.create_connection(("127.0.0.1", self.follower.client_port), PATIENCE) as second:
+            second.sendall(len(request).to_bytes(4, "big") + request)
+            self.assertTrue(second.recv(4))
 
         def counted():
             now = monitor(self.follower)
