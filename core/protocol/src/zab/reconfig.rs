@@ -304,10 +304,9 @@ impl PeerState {
         let (me, next) = (self.config.id, self.members.last_seen());
         let is_joining = self.members.committed.member(me).is_none() && next.may_lead(me);
         let has_logged = || self.history.get(Zxid(next.version())).is_some();
-        let is_beside_apache = || self.known_voters().any(|(_, info)| info.contact.is_none());
 
         self.members.committed.may_lead(me)
-            || (self.edition.has_contacts() && is_joining && has_logged() && !is_beside_apache())
+            || (self.edition.has_contacts() && is_joining && has_logged() && !self.is_mixed())
     }
 
     /// Whether a reconfiguration is proposed, and not known to be committed.

@@ -75,7 +75,7 @@ impl Peer {
     /// quorum for ever. So beside them, such a server names nobody.
     pub(super) fn opening_vote(&self, now: Instant) -> Vote {
         let own = self.state.own_vote();
-        if self.is_mixed() && self.claimed_quorum(now) == Some(false) {
+        if self.state.is_mixed() && self.claimed_quorum(now) == Some(false) {
             Vote { leader: ServerId::NONE, ..own }
         } else {
             own
@@ -89,15 +89,10 @@ impl Peer {
         let own = self.state.own_vote();
         let has_same_history = (voting.own.epoch, voting.own.zxid) == (own.epoch, own.zxid);
         let is_outvoted = own.leader == self.state.config.id && self.state.is_better_vote(&voting.proposal, &own);
-        if self.is_mixed() && has_same_history && is_outvoted {
+        if self.state.is_mixed() && has_same_history && is_outvoted {
             return false;
         }
         voting.own != self.opening_vote(now)
-    }
-
-    /// Whether a voter can't read contacts.
-    fn is_mixed(&self) -> bool {
-        self.state.edition.has_contacts() && self.state.known_voters().any(|(_, info)| info.contact.is_none())
     }
 
     /// The vote that replaces all relayed ones, once they have failed.

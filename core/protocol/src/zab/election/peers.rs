@@ -25,6 +25,11 @@ impl PeerState {
         self.peers.iter().map(|(id, info)| (*id, info)).filter(|(id, _)| self.members.is_voter(*id))
     }
 
+    /// Whether a voter can't read contacts, like Apache's server.
+    pub(in crate::zab) fn is_mixed(&self) -> bool {
+        self.edition.has_contacts() && self.known_voters().any(|(_, info)| info.contact.is_none())
+    }
+
     fn describe_peer(&self, received: &ReceivedNotification, now: Instant) -> PeerInfo {
         let ReceivedNotification { from, notification, is_fresh } = received;
         let before = self.peers.get(from);
