@@ -39,6 +39,9 @@ pub(super) struct PeerInfo {
     /// Its last vote.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) vote: Option<Vote>,
+    /// The round in which it votes for this server, if it is Apache's server, which ignores a vote for nobody.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
+    pub(super) keeps_my_vote_in: Option<i64>,
     /// The open change with which it could be elected, if it is a future member.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) next: Option<Box<Ensemble>>,

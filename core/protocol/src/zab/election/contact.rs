@@ -14,7 +14,7 @@ use super::Election;
 use crate::collections::BTreeSet;
 use crate::config::Config;
 use crate::effect::Effect;
-use crate::id::ServerId;
+use crate::id::{Epoch, ServerId};
 use crate::time::Instant;
 use crate::wire::notification::{ServerState, Vote};
 use crate::zab::comment_lines::Contact;
@@ -158,7 +158,24 @@ impl Peer {
             self.doubts.told.insert(to, told);
             told.contact
         });
-        cx.fx.push(Effect::Notify { to, notification: self.notification(to, contact, cx.now.mono) });
+
+        let mut notification = self.notification(to, contact, cx.now.mono);
+        if let Some(round) = self.round_of_withdrawal(to) {
+            // No history has this epoch, so the receiver begins that round with its own vote.
+            notification.vote = Vote { leader: self.state.config.id, epoch: Epoch(-1), ..self.state.own_vote() };
+            notification.round = round;
+        }
+        cx.fx.push(Effect::Notify { to, notification });
+    }
+
+    /// The round that makes Apache's server give up a vote that this one has withdrawn. It only does so for a later
+    /// round, and only learns of one from a vote that names a voter.
+    pub(super) fn round_of_withdrawal(&self, server: ServerId) -> Option<i64> {
+        let Role::Looking(Election::Voting(voting)) = &self.role else { return None };
+        let kept_in = self.state.peers.get(&server)?.keeps_my_vote_in?;
+
+        let is_replaced = self.round > kept_in && voting.proposal.leader != ServerId::NONE;
+        (voting.own.leader == ServerId::NONE && !is_replaced).then(|| kept_in.saturating_add(1))
     }
 
     /// Asks `to` for its current notification.

@@ -49,6 +49,8 @@ impl PeerState {
         };
         let heard_at = self.edition.has_contacts().then_some(now);
         let is_busy = contact.is_none_or(|contact| contact.is_busy);
+        let is_apache = self.edition.has_contacts() && contact.is_none() && !lineage.has_disk_id();
+        let votes_for_me = notification.state == ServerState::Looking && notification.vote.leader == self.config.id;
         PeerInfo {
             state,
             relation: before.map_or(Relation::Unknown, |before| before.relation),
@@ -62,6 +64,7 @@ impl PeerState {
             heard_at,
             excused_at: if is_busy { heard_at } else { before.and_then(|before| before.excused_at) },
             contact,
+            keeps_my_vote_in: (is_apache && votes_for_me).then_some(notification.round),
             vote: if notification.is_inquiry() {
                 before.and_then(|before| before.vote)
             } else {

@@ -27,6 +27,8 @@ impl Peer {
             // valid, and don't count it.
             if is_new_round {
                 self.announce_proposal(cx);
+            } else if self.round_of_withdrawal(from).is_some() {
+                self.send_vote(from, cx);
             }
             return;
         }

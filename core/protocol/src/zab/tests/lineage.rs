@@ -194,6 +194,25 @@ fn a_candidate_that_a_voter_does_not_list_withdraws_in_a_new_round() {
 }
 
 #[test]
+fn apaches_server_gets_a_withdrawal_that_it_reads_in_either_order() {
+    let adopted = (1, Notification { config: voters(4).text(), ..note(Looking, 4, (1, z(1, 2)), 7) });
+    let old_list = (3, Notification { config: voters(3).text(), ..note(Looking, 3, (1, z(1, 1)), 1) });
+
+    for order in [[&adopted, &old_list], [&old_list, &adopted]] {
+        let mut one = with_data(4, 4);
+        let said: Vec<_> = order.into_iter().flat_map(|(from, heard)| one.hear(*from, heard.clone())).collect();
+
+        let last = said.iter().rev().find_map(|effect| match effect {
+            Effect::Notify { to: ServerId(1), notification } => Some(notification),
+            _ => None,
+        });
+        let Notification { vote, round, .. } = last.unwrap();
+        assert_eq!((*round, vote.leader), (8, ServerId(4)));
+        assert!(vote.epoch < Epoch(0), "nobody may adopt {vote:?}");
+    }
+}
+
+#[test]
 fn a_voter_with_another_history_is_not_called_unreachable() {
     let mut one = with_data(1, 5);
     one.hear(2, told(Looking, 2, "log=200000001,200000001 current=2 epoch=1,a,0,0 epoch=2,b,100000001,1", 5));

@@ -460,10 +460,14 @@ fn dials(effects: &[Effect]) -> bool {
     effects.iter().any(|e| matches!(e, Effect::Dial { .. }))
 }
 
+/// The candidates of the votes that were sent. A withdrawal that is meant for Apache's server has none.
 fn votes_for(effects: &[Effect]) -> Vec<ServerId> {
-    let leader =
-        |e: &Effect| if let Effect::Notify { notification, .. } = e { Some(notification.vote.leader) } else { None };
-    effects.iter().filter_map(leader).collect()
+    let candidate = |effect: &Effect| match effect {
+        Effect::Notify { notification, .. } if notification.vote.epoch == Epoch(-1) => Some(ServerId::NONE),
+        Effect::Notify { notification, .. } => Some(notification.vote.leader),
+        _ => None,
+    };
+    effects.iter().filter_map(candidate).collect()
 }
 
 impl TestPeer {
