@@ -29,6 +29,8 @@ CHOICES = {
         "grown-by-reconfig",
         "shrunk-by-reconfig",
     ],
+    # Which servers crash and return halfway through a change of the members.
+    "halfway": ["undisturbed", "leader-crashes", "learner-crashes", "all-crash"],
     "event": ["leader-killed", "far-behind", "all-restart"],
 }
 IMPOSSIBLE = [
@@ -37,6 +39,7 @@ IMPOSSIBLE = [
     {"1", "grown-by-files"},
     {"1", "grown-by-reconfig"},
     {"1", "old-file"},
+    *({state, crash} for state in CHOICES["state"] if "-by-" not in state for crash in CHOICES["halfway"][1:]),
 ]
 
 
@@ -52,6 +55,7 @@ class Story:
     route: str
     tls: str
     state: str
+    halfway: str
     event: str
 
     @staticmethod

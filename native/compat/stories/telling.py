@@ -25,6 +25,8 @@ OBSERVER = 9
 SLOW_SYNC = 1.5
 # More transactions than a leader keeps in memory.
 FAR = 700
+# The seconds within which a reconfiguration is usually committed.
+RECONFIG_TIME = 0.03
 
 
 class Ending(enum.StrEnum):
@@ -179,12 +181,32 @@ class Telling:
         server.start()
 
     def _restart_in_turn(self, members: MemberList) -> None:
+        halfway = self.chance.choice(members.voters)
         for one in members.ids:
+            crashing = self._crashing() if one == halfway else []
             self._kill([one])
+            self._crash([other for other in crashing if other != one])
             self._start([one], members)
             self._require_service()
 
+    def _crashing(self) -> list[int]:
+        """The servers that are to crash. They are chosen while there still is a leader."""
+        match self.story.halfway:
+            case "leader-crashes":
+                return [self._victim(self._leader()).id]
+            case "learner-crashes":
+                return [self._victim(self._learner()).id]
+            case "all-crash":
+                return [server.id for server in self.servers.values() if server.process]
+        return []
+
+    def _crash(self, ids: list[int]) -> None:
+        """The servers return at once, with the files that they have."""
+        self._kill(ids)
+        self._start_in_order(ids)
+
     def _change_files(self) -> None:
+        crashing = [one for one in self._crashing() if one in self.final.ids]
         self._use(self.final.ids)
         self._kill([one for one in self.first.ids if one not in self.final.ids])
         if self.story.files == "static" and min(len(self.first.voters), len(self.final.voters)) >= 3:
@@ -194,6 +216,7 @@ class Telling:
         else:
             self._kill(self.first.ids)
             self._start(self.final.ids, self.final)
+            self._crash(crashing)
             self._switch_programs()
 
     def _reconfigure(self) -> None:
@@ -206,10 +229,16 @@ class Telling:
         self._kill([one for one in self.first.ids if one not in self.final.ids])
 
     def _request_members(self, members: MemberList) -> None:
+        crashing = self._crashing()
+
         def is_confirmed() -> bool:
             try:
                 with session(self.servers[1]) as client:
-                    client.reconfig_async(None, None, ",".join(members.lines(self.network)), -1).get(timeout=TIMEOUT)
+                    answer = client.reconfig_async(None, None, ",".join(members.lines(self.network)), -1)
+                    time.sleep(self.chance.uniform(0, RECONFIG_TIME))
+                    self._crash(crashing)
+                    crashing.clear()
+                    answer.get(timeout=TIMEOUT)
             except FAILURES:
                 return False
             return True
@@ -253,7 +282,9 @@ class Telling:
     def _start(self, ids: list[int], members: MemberList | None) -> None:
         for one in ids:
             self.servers[one].configure(members)
+        self._start_in_order(ids)
 
+    def _start_in_order(self, ids: list[int]) -> None:
         # As the manual says: a quorum of empty servers that hears nobody with data takes that for a first start.
         # And Java starts slowly. Otherwise Zebu's servers would always elect before Apache's can take part.
         def turn(server: Member) -> tuple[bool, bool]:
@@ -265,7 +296,8 @@ class Telling:
     def _start_together(self, servers: list[Member]) -> None:
         for server in servers:
             server.start()
-        self._wait("the start", lambda: all(server.takes_votes() or server.mode() for server in servers))
+        # A server may end at once because it has been removed. Any other is missed when it has to serve.
+        self._wait("the start", lambda: all(one.takes_votes() or one.mode() or not one.alive() for one in servers))
 
     def _kill(self, ids: list[int]) -> None:
         for one in ids:
