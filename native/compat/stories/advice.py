@@ -20,7 +20,7 @@ def mistake(warning: str, author: Member, servers: dict[int, Member]) -> str | N
         return [servers[int(one)] for ids in pattern.findall(warning) for one in ids.split(", ")]
 
     # A peer that can't look up a name can neither call back nor check a certificate.
-    blames_lookups = story.lookups != "quick" and re.search("resolve|does not connect back|certificate", warning)
+    blames_lookups = story.lookups != "quick" and re.search("resolve|does not (connect back|respond)|certificate", warning)
     for server in named(UNREACHED):
         if server.is_settled() and not blames_lookups:
             return f"server {server.id} runs, and can be reached"

@@ -32,6 +32,10 @@ const IDLE_BEFORE_INQUIRY: Duration = Duration::from_secs(1);
 /// How long the response may take. Otherwise the connection is replaced, which does no harm if the peer was only busy.
 const INQUIRY_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// The timeout doubles up to this with each connection that brings nothing. Apache's server looks up the name of each
+/// caller in turn before it reads, so it may need that long.
+const MAX_INQUIRY_TIMEOUT: Duration = Duration::from_secs(8);
+
 /// How long an idle connection may give no sign of life before the system ends it.
 pub const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -99,11 +103,19 @@ struct Slot {
     connections: u64,
     /// Whether a connection ended because of TLS or SASL, and no notification has arrived since.
     was_refused: bool,
+    /// Whether no notification has arrived since the last connection was made.
+    is_unheard: bool,
+    /// How many connections were closed without having brought anything, since the last notification.
+    silent_connections: u32,
     /// Whether its last notification lacked the comment lines that Zebu puts before the members.
     is_apache: bool,
 }
 
 impl Slot {
+    fn inquiry_timeout(&self) -> Duration {
+        INQUIRY_TIMEOUT.saturating_mul(2_u32.saturating_pow(self.silent_connections)).min(MAX_INQUIRY_TIMEOUT)
+    }
+
     fn is_current(&self, number: u64) -> bool {
         self.connection.as_ref().is_some_and(|connection| connection.number == number)
     }
@@ -169,7 +181,12 @@ impl Peer {
 
     /// Why the last attempt to connect has failed.
     pub fn trouble(&self) -> Option<String> {
-        self.reach.trouble()
+        match self.reach.trouble() {
+            None if self.slot.lock().is_unheard => {
+                Some("it accepts connections but does not respond. Check its load and its name lookups".into())
+            }
+            known => known,
+        }
     }
 
     /// Sends a notification. It replaces a waiting one.
@@ -379,6 +396,7 @@ impl Peer {
         let mut slot = self.slot.lock();
         slot.end_connection();
         slot.connections += 1;
+        slot.is_unheard = true;
         slot.calls = 0;
         // Waiting messages may be outdated. The core sends its current notification.
         (slot.waiting, slot.inquiry) = (None, None);
@@ -391,7 +409,7 @@ impl Peer {
             let ended = tokio::select! {
                 ended = peer.receive(number, reader, received, deliver, &pulse) => ended,
                 ended = peer.send(writer, &woken, &pulse) => ended,
-                () = pulse.stops() => Err("it does not respond".into()),
+                () = peer.stops_responding(&pulse) => Err("it does not respond".into()),
             };
             match ended {
                 Ok(()) => debug!("election port: server {} closed the connection", peer.id),
@@ -431,6 +449,8 @@ impl Peer {
                     Ok(note) => {
                         // A message from a replaced connection must not count for the new one.
                         let mut slot = self.slot.lock();
+                        slot.is_unheard = false;
+                        slot.silent_connections = 0;
                         if std::mem::take(&mut slot.was_refused) {
                             self.reach.succeeded();
                         }
@@ -473,18 +493,23 @@ impl Peer {
             }
         }
     }
-}
 
-impl Pulse {
     /// Returns when the peer has not responded to an inquiry in time.
-    async fn stops(&self) {
+    async fn stops_responding(&self, pulse: &Pulse) {
         loop {
-            self.wake.notified().await;
-            let asked = *self.asked.lock();
-            sleep(INQUIRY_TIMEOUT).await;
-            if *self.heard.lock() < asked {
-                return;
+            pulse.wake.notified().await;
+            let asked = *pulse.asked.lock();
+            let timeout = self.slot.lock().inquiry_timeout();
+
+            sleep(timeout).await;
+            if *pulse.heard.lock() < asked {
+                break;
             }
+        }
+
+        let mut slot = self.slot.lock();
+        if slot.is_unheard {
+            slot.silent_connections += 1;
         }
     }
 }
