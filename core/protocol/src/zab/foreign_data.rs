@@ -60,6 +60,10 @@ impl PeerState {
 
     /// The transaction that forbids the leader of `epoch` to set this history back to `to`, if there is one.
     pub(super) fn protected_after(&self, to: Zxid, leader: ServerId, epoch: Epoch) -> Option<Zxid> {
+        if let Some(kept) = self.refused_in(leader, epoch) {
+            return Some(kept);
+        }
+
         let (committed, last) = (self.lineage.as_ref()?.committed, self.history.last());
         if committed != Zxid::ZERO {
             return Some(committed).filter(|committed| to < *committed && committed.counter() != 0);
@@ -69,6 +73,12 @@ impl PeerState {
         let theirs = &self.peers.get(&leader)?.lineage;
         let is_unknown = last.epoch() == epoch && theirs.current == Some(epoch) && theirs.last < last;
         Some(last).filter(|last| to < *last && is_unknown)
+    }
+
+    /// The commit of `epoch` that its `leader` has lacked before. If it has that zxid now, it is another transaction.
+    pub(super) fn refused_in(&self, leader: ServerId, epoch: Epoch) -> Option<Zxid> {
+        let (refused, kept) = self.refused_leader?;
+        (refused == leader && kept.epoch() == epoch).then_some(kept)
     }
 
     /// Whether `server` runs Apache ZooKeeper or an older version, so that it can't notice another history.

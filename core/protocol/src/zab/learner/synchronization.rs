@@ -24,6 +24,9 @@ impl Learner {
         target: Zxid,
         cx: &mut StepContext<'_>,
     ) -> Result<(), Refusal> {
+        if state.refused_in(self.leader, epoch).is_some() {
+            self.keep_commits(state, target)?;
+        }
         if state.recovering && !self.needs_snapshot {
             return self.request_snapshot(conn, cx);
         }
