@@ -241,7 +241,12 @@ impl PeerState {
     /// from its own files. No quorum of the present members has agreed to that, so the end may be committed.
     pub(super) fn skipped_by_old_file(&self, server: ServerId, text: &str, theirs: &Lineage) -> Option<Zxid> {
         let (committed, last) = (&self.members.committed, self.history.last());
-        if !self.config.reconfig.is_enabled() || committed.version() == 0 || theirs.end_of(last.epoch()) >= last {
+        if !self.config.reconfig.is_enabled() || committed.version() == 0 {
+            return None;
+        }
+
+        let lacks_end = theirs.end_of(last.epoch()) < last;
+        if !lacks_end && theirs.has_disk_id() {
             return None;
         }
 
@@ -252,6 +257,11 @@ impl PeerState {
         }
 
         let list = Ensemble::parse(text).ok()?;
+        // Without a lineage, the version has to show it: this history has got as far, but never had that list.
+        if !lacks_end && Zxid(list.version()) > last {
+            return None;
+        }
+
         let is_from_files = is_first(&list) && list.version() > self.members.last_seen().version();
         (is_from_files && committed.voters().any(|voter| !list.is_voter(voter))).then_some(last)
     }

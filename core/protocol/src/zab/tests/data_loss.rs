@@ -204,3 +204,13 @@ fn configurations_of_other_ensembles_are_rejected() {
         assert_eq!(in_force(&one), [expected.voters().collect::<Voters>()], "server {from} tells of {config}");
     }
 }
+
+#[test]
+fn an_old_file_is_not_taken_from_apaches_server_that_passes_it_on() {
+    let members = format!("{}version={:x}", text(&[1, 2, 3]), z(1, 3).0);
+    let mut one = among(ME, &members, &[(z(2, 1), Bytes::new())]);
+
+    let config = format!("{}version={:x}", text(&[1]), z(2, 0).0);
+    one.hear(3, Notification { config, ..note(ServerState::Looking, 3, (2, z(2, 1)), 1) });
+    assert_eq!(in_force(&one), [voters(&[1, 2, 3])]);
+}
