@@ -52,13 +52,14 @@ def judge(story: Story) -> tuple[str, str]:
         return ("FAILED", f"wrong advice: {advice}") if advice else ("serves", f"after {ours.seconds:.1f} s")
 
     facts = f"Zebu {ours.ending} ({ours.details})"
-    if ours.ending != Ending.REFUSES:
+    if ours.ending not in (Ending.REFUSES, Ending.APACHE_LOSES):
         return "FAILED", facts
 
     theirs, reason = tell_apart(story, repeats=ours), logged(story, REASON)
     facts += f"; Apache {theirs.ending} ({theirs.details}). The log: {reason or 'no reason'}"
     owes_reason = "(zebu)" in ours.details and not reason
     is_worse = theirs.ending in (Ending.SERVES, Ending.DAMAGES) or theirs.checks > ours.checks
+    is_worse |= ours.ending == Ending.APACHE_LOSES and theirs.ending != Ending.APACHE_LOSES
     return "FAILED" if is_worse or owes_reason else "refuses", facts
 
 

@@ -33,6 +33,8 @@ class Ending(enum.StrEnum):
     SERVES = "serves"
     REFUSES = "does not serve"
     LOSES = "loses writes"
+    # Zebu can't keep one of Apache's servers from following another.
+    APACHE_LOSES = "loses writes on Apache's server"
     DAMAGES = "leaves damaged files"
     MISLEADS = "logs a wrong reason"
 
@@ -345,7 +347,8 @@ class Telling:
 
             missing = self.writer.missing_at(server, count)
             if missing:
-                raise EndedError(Result(Ending.LOSES, f"{self.step}, server {server.id} lacks {len(missing)}"))
+                ending = Ending.LOSES if server.program == "zebu" else Ending.APACHE_LOSES
+                raise EndedError(Result(ending, f"{self.step}, server {server.id} lacks {len(missing)}"))
             return missing is not None
 
         try:
@@ -368,7 +371,8 @@ class Telling:
 
         errors = [error for check in checks if (error := check.exception())]
         if errors:
-            raise min(errors, key=lambda one: isinstance(one, EndedError) and one.args[0].ending == Ending.REFUSES)
+            mildness = {Ending.APACHE_LOSES: 1, Ending.REFUSES: 2}
+            raise min(errors, key=lambda one: mildness.get(one.args[0].ending, 0) if isinstance(one, EndedError) else 0)
         self.checks += 1
 
     def _damage(self) -> Result | None:
