@@ -39,12 +39,20 @@ pub(super) struct PeerInfo {
     /// Its last vote.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) vote: Option<Vote>,
-    /// The round in which it votes for this server, if it is Apache's server, which ignores a vote for nobody.
+    /// Its round, if it is Apache's server and looks for a leader.
     #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
-    pub(super) keeps_my_vote_in: Option<i64>,
+    pub(super) apache_round: Option<SeenRound>,
     /// The open change with which it could be elected, if it is a future member.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) next: Option<Box<Ensemble>>,
+}
+
+/// The election round of a peer, and when it was first seen.
+#[derive(Clone, Copy, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
+pub(super) struct SeenRound {
+    pub(super) number: i64,
+    pub(super) since: Instant,
 }
 
 impl PeerInfo {

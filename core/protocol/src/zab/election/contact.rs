@@ -160,7 +160,7 @@ impl Peer {
         });
 
         let mut notification = self.notification(to, contact, cx.now.mono);
-        if let Some(round) = self.round_of_withdrawal(to) {
+        if let Some(round) = self.next_round_for_apache(to, cx.now.mono) {
             // No history has this epoch, so the receiver begins that round with its own vote.
             notification.vote = Vote { leader: self.state.config.id, epoch: Epoch(-1), ..self.state.own_vote() };
             notification.round = round;
@@ -168,14 +168,24 @@ impl Peer {
         cx.fx.push(Effect::Notify { to, notification });
     }
 
-    /// The round that makes Apache's server give up a vote that this one has withdrawn. It only does so for a later
-    /// round, and only learns of one from a vote that names a voter.
-    pub(super) fn round_of_withdrawal(&self, server: ServerId) -> Option<i64> {
+    /// The round that Apache's server should begin. It only learns of one from a vote that names a voter.
+    ///
+    /// Nothing else makes it give up a vote that this server has withdrawn. Nor does it call its other peers again by
+    /// itself: it waits for a silence, which this server's repeated votes prevent.
+    pub(super) fn next_round_for_apache(&self, server: ServerId, now: Instant) -> Option<i64> {
         let Role::Looking(Election::Voting(voting)) = &self.role else { return None };
-        let kept_in = self.state.peers.get(&server)?.keeps_my_vote_in?;
+        let info = self.state.heard(server, now)?;
+        let round = info.apache_round?;
+        if self.round > round.number && voting.proposal.leader != ServerId::NONE {
+            // The proposal has the same effect.
+            return None;
+        }
 
-        let is_replaced = self.round > kept_in && voting.proposal.leader != ServerId::NONE;
-        (voting.own.leader == ServerId::NONE && !is_replaced).then(|| kept_in.saturating_add(1))
+        let keeps_withdrawn = voting.own.leader == ServerId::NONE && info.vote?.leader == self.state.config.id;
+        let is_stalled = voting.stalls_at.is_none() && voting.finalize_at.is_none();
+        let is_overdue = is_stalled && now.since(round.since) >= self.state.config.init_time();
+        let are_voters = self.state.is_voter() && self.state.members.is_voter(server);
+        (are_voters && (keeps_withdrawn || is_overdue)).then(|| round.number.saturating_add(1))
     }
 
     /// Asks `to` for its current notification.

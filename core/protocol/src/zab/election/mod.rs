@@ -30,7 +30,7 @@
 //! | 13 | End the final wait when all voters agree or are known to be stopped, unless Apache's server wins. Keep dialling a leader that still waits. | No better vote can come. | `votes.rs`, `../learner/` |
 //! | 14 | A repeated vote doesn't prolong the final wait. Tell an observer each vote once. | Neither would end beside a server that keeps asking. | `votes.rs`, `admission.rs` |
 //! | 15 | Begin a new round if your candidate withdraws. Without a candidate, join a lower round. | That round can't succeed. | `admission.rs` |
-//! | 16 | Begin a new round if your own vote changes. Beside Apache's server, not while you support a better one, and with a vote that it reads. | Others may have adopted the old one. | this one, `contact.rs` |
+//! | 16 | Begin a new round if your own vote changes. Beside Apache's server, not while you support a better one. Make that server begin one too, also when its round has lasted `initLimit`. | Others may have adopted the old one. Apache's server calls lost peers only then. | this one, `contact.rs` |
 //! | 17 | As a leader, stand down for a later promise or a longer log. | That server could never follow. | `../leader/` |
 //! | 18 | If you have lost data, don't stand, and vote only for a history that has all that you had. | You may have acknowledged a commit. | `../data_loss.rs`, `../needed_voter.rs` |
 //! | 19 | With an empty disk, rely only on notifications written after your start. | An older one may precede promises that you have lost. | `../freshness.rs` |

@@ -9,7 +9,7 @@ use crate::time::Instant;
 use crate::wire::notification::{Notification, ServerState};
 use crate::zab::comment_lines::{Contact, open_change_in};
 use crate::zab::election::ReceivedNotification;
-use crate::zab::peer_info::PeerInfo;
+use crate::zab::peer_info::{PeerInfo, SeenRound};
 use crate::zab::{Peer, PeerState, StepContext};
 use alloc::boxed::Box;
 
@@ -50,7 +50,9 @@ impl PeerState {
         let heard_at = self.edition.has_contacts().then_some(now);
         let is_busy = contact.is_none_or(|contact| contact.is_busy);
         let is_apache = self.edition.has_contacts() && contact.is_none() && !lineage.has_disk_id();
-        let votes_for_me = notification.state == ServerState::Looking && notification.vote.leader == self.config.id;
+        let is_voting = notification.state == ServerState::Looking && !notification.is_inquiry();
+        let same_round = before.and_then(|before| before.apache_round).filter(|seen| seen.number == notification.round);
+        let round = same_round.unwrap_or(SeenRound { number: notification.round, since: now });
         PeerInfo {
             state,
             relation: before.map_or(Relation::Unknown, |before| before.relation),
@@ -64,7 +66,7 @@ impl PeerState {
             heard_at,
             excused_at: if is_busy { heard_at } else { before.and_then(|before| before.excused_at) },
             contact,
-            keeps_my_vote_in: (is_apache && votes_for_me).then_some(notification.round),
+            apache_round: (is_apache && is_voting).then_some(round),
             vote: if notification.is_inquiry() {
                 before.and_then(|before| before.vote)
             } else {

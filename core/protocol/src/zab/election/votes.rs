@@ -27,7 +27,7 @@ impl Peer {
             // valid, and don't count it.
             if is_new_round {
                 self.announce_proposal(cx);
-            } else if self.round_of_withdrawal(from).is_some() {
+            } else if self.next_round_for_apache(from, cx.now.mono).is_some() {
                 self.send_vote(from, cx);
             }
             return;

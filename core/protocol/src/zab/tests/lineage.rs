@@ -225,6 +225,22 @@ fn apaches_server_gets_a_withdrawal_that_it_reads_in_either_order() {
 }
 
 #[test]
+fn apaches_server_is_made_to_begin_a_new_round_when_its_election_stalls() {
+    let mut one = with_data(1, 5);
+    let repeated = Notification { config: voters(5).text(), ..note(Looking, 2, (1, z(1, 2)), 7) };
+    let begins_round = |effect: &Effect| {
+        matches!(effect, Effect::Notify { to: ServerId(2), notification }
+            if notification.round == 8 && notification.vote.leader != ServerId::NONE)
+    };
+
+    let seconds = (1..60).find(|_| {
+        one.hear(2, repeated.clone());
+        one.wait(Duration::from_secs(1)).iter().any(begins_round)
+    });
+    assert!(seconds >= Some(one.peer.state.config.init_time().as_secs()), "{seconds:?}");
+}
+
+#[test]
 fn a_voter_with_another_history_is_not_called_unreachable() {
     let mut one = with_data(1, 5);
     one.hear(2, told(Looking, 2, "log=200000001,200000001 current=2 epoch=1,a,0,0 epoch=2,b,100000001,1", 5));
