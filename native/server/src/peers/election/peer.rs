@@ -272,7 +272,8 @@ impl Peer {
         let mut places = self.places.lock();
         if places.reached(place) {
             info!(
-                "election port: reached server {} at {place} instead of {}; update the line server.{} in zoo.cfg",
+                "election port: reached server {} at {place} instead of {}; if it has moved without a reconfig, \
+                 update the line server.{} in zoo.cfg",
                 self.id, places.listed, self.id
             );
         }
