@@ -80,6 +80,15 @@ impl PeerState {
         self.known_voters().map(|(_, info)| info).filter(|info| info.list.is_some())
     }
 
+    /// Whether the others should elect a successor for this leader. Apache's servers with another list may insist on one
+    /// that the rest doesn't know. Then it stays for as long as it can commit without its disk.
+    pub(super) fn can_be_replaced(&self) -> bool {
+        let may_insist = |info: &PeerInfo| info.list.is_some() && info.contact.is_none();
+        let may_stall = self.edition.has_contacts() && self.peers.values().any(may_insist);
+
+        self.members.voters().len() > 1 && (!may_stall || self.is_disk_lagging())
+    }
+
     /// Whether servers with other voters may have continued the history.
     fn may_be_left_behind(&self) -> bool {
         let is_ahead = |info: &PeerInfo| info.relation == Relation::Shared && info.lineage.current > Some(self.current);

@@ -388,7 +388,7 @@ impl Leader {
         // Another server can lead instead, even if the others could still commit without this disk: all that they
         // commit would stay in memory here. The followers need not be a quorum for that: a server that can't connect
         // to this leader may help to elect the next one. A server with a hung disk takes no part in the election.
-        if state.is_disk_hung(now) && state.members.voters().len() > 1 {
+        if state.is_disk_hung(now) && state.can_be_replaced() {
             return Err(StandDown::DiskHangs);
         }
 

@@ -241,6 +241,26 @@ fn apaches_server_is_made_to_begin_a_new_round_when_its_election_stalls() {
 }
 
 #[test]
+fn a_leader_with_a_hung_disk_stays_only_while_apaches_server_has_another_list() {
+    for (listed, expected) in [(3, Looking), (4, Leading)] {
+        let mut one = with_data(ME, 3);
+        let epoch = one.lead();
+        one.packet(1, PeerMsg::Ack { zxid: epoch.start() });
+        one.hear(3, Notification { config: voters(listed).text(), ..note(Looking, 3, (1, z(1, 2)), 1) });
+
+        one.syncs = false;
+        let now = Now { mono: one.now, wall_ms: 0 };
+        one.peer.propose(now, &mut Effects::quiet(), &mut one.state_machine, z(epoch.0, 1), Bytes::new());
+        one.packet(1, PeerMsg::Ack { zxid: z(epoch.0, 1) });
+        for _ in 0..2 * one.peer.state.config.sync_limit {
+            one.wait(one.peer.state.config.tick);
+            one.packet(1, PeerMsg::Pong { zxid: epoch.start(), touched: Vec::new() });
+        }
+        assert_eq!(one.peer.server_state(), expected, "{listed} voters");
+    }
+}
+
+#[test]
 fn a_voter_with_another_history_is_not_called_unreachable() {
     let mut one = with_data(1, 5);
     one.hear(2, told(Looking, 2, "log=200000001,200000001 current=2 epoch=1,a,0,0 epoch=2,b,100000001,1", 5));
