@@ -82,7 +82,7 @@ impl PeerState {
     }
 
     /// Whether `server` runs Apache ZooKeeper or an older version, so that it can't notice another history.
-    fn shows_no_identity(&self, server: ServerId) -> bool {
+    pub(super) fn shows_no_identity(&self, server: ServerId) -> bool {
         self.edition.records_identity() && self.peers.get(&server).is_some_and(|info| !info.lineage.has_disk_id())
     }
 

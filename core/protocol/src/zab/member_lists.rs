@@ -113,6 +113,11 @@ impl PeerState {
     ///
     /// One that has lost its data doesn't count. It can't form a quorum of its list, nor help to elect another server.
     pub(super) fn is_unlisted(&self, server: ServerId) -> bool {
+        if self.shows_no_identity(server) {
+            // Apache's server doesn't withdraw. It would be elected and left again for ever.
+            return false;
+        }
+
         let has_vote = |info: &PeerInfo| !info.contact.is_some_and(|contact| contact.is_lost);
         self.shorter_lists()
             .any(|(_, info, list)| info.looking_until.is_some() && has_vote(info) && !list.is_voter(server))

@@ -261,6 +261,18 @@ fn a_leader_with_a_hung_disk_stays_only_while_apaches_server_has_another_list() 
 }
 
 #[test]
+fn apaches_leader_is_not_left_for_a_voter_that_does_not_list_it() {
+    let mut one = with_data(2, 4);
+    for (from, state) in [(4, Leading), (1, Following), (3, Following)] {
+        one.hear(from, Notification { config: voters(4).text(), ..note(state, 4, (1, z(1, 2)), 1) });
+    }
+    assert_eq!(one.peer.leader(), Some(ServerId(4)));
+
+    one.hear(3, told(Looking, 3, OWN, 3));
+    assert_eq!(one.peer.leader(), Some(ServerId(4)));
+}
+
+#[test]
 fn a_voter_with_another_history_is_not_called_unreachable() {
     let mut one = with_data(1, 5);
     one.hear(2, told(Looking, 2, "log=200000001,200000001 current=2 epoch=1,a,0,0 epoch=2,b,100000001,1", 5));
