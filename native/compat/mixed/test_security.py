@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+import time
 from unittest import mock
 
 from mixed import Mixed, MixedTest, become
@@ -98,6 +99,9 @@ class Security(MixedTest):
         for settings in [*STEPS, STEPS[1], STEPS[0], {}]:
             for server in self.leader_last():
                 load.wait_for_more(100)
+                if server is self.ensemble.leader():
+                    # As the manual says: Apache's server has just started, and still writes its log.
+                    time.sleep(3)
                 server.stop()
                 self.ensemble.configure(server, COMMON | settings)
                 start(server)
