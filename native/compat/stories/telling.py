@@ -184,12 +184,20 @@ class Telling:
 
     def _restart_in_turn(self, members: MemberList) -> None:
         halfway = self.chance.choice(members.voters)
-        for one in members.ids:
+        for one in members.observers + members.voters:
             crashing = self._crashing() if one == halfway else []
             self._kill([one])
             self._crash([other for other in crashing if other != one])
             self._start([one], members)
+            self._require_service_while_lists_differ()
+
+    def _require_service_while_lists_differ(self) -> None:
+        """Beside Apache, a server may stay out until all have the same list. The manual says to go on if writes work."""
+        if self.story.programs == "zebu" or all(server.members == self.final for server in self._running()):
             self._require_service()
+        else:
+            written = len(self.writer.acknowledged)
+            self._wait("writes while the lists differ", lambda: len(self.writer.acknowledged) > written + 1)
 
     def _crashing(self) -> list[int]:
         """The servers that are to crash. They are chosen while there still is a leader."""
@@ -240,6 +248,7 @@ class Telling:
                     time.sleep(self.chance.uniform(0, RECONFIG_TIME))
                     self._crash(crashing)
                     crashing.clear()
+                    self._start_joiners_again()
                     answer.get(timeout=TIMEOUT)
             except FAILURES:
                 return False
@@ -248,6 +257,13 @@ class Telling:
         self._wait("reconfig", is_confirmed)
         self._use(members.ids)
         self._require_service()
+
+    def _start_joiners_again(self) -> None:
+        """Like Apache's, a new server that hadn't stored its addition ends at its start. It asks for its first list."""
+        for server in self.servers.values():
+            if server.id not in self.first.ids and server.process and not server.alive():
+                self._kill([server.id])
+                self._start([server.id], server.members)
 
     def _return_with_old_file(self) -> None:
         """Server 1 may then lead by itself, so clients avoid it. The others must go on if they are a quorum."""
