@@ -27,6 +27,7 @@ impl Peer {
             self.forget_former_leader_of(from);
             self.settle_older_round(from, notification, cx)?;
             self.restart_if_candidate_withdrew(received, cx)?;
+            self.bring_candidate_to_apache(from, notification, cx);
         }
 
         self.require_electable(notification)
@@ -138,6 +139,20 @@ impl Peer {
 
         self.answer_as_voter(from, cx);
         Break(())
+    }
+
+    /// Apache's server joins no lower round, even without a candidate. So this one takes its proposal to that round.
+    fn bring_candidate_to_apache(&mut self, from: ServerId, notification: &Notification, cx: &mut StepContext<'_>) {
+        let Some(voting) = self.role.voting() else { return };
+        let is_apache = self.state.peers.get(&from).is_some_and(|info| info.apache_round.is_some());
+        let waits_ahead = notification.vote.leader == ServerId::NONE && notification.round > self.round;
+        let needs_votes = voting.proposal.leader != ServerId::NONE && voting.finalize_at.is_none();
+
+        if is_apache && waits_ahead && needs_votes {
+            self.round = notification.round;
+            voting.ballots.clear();
+            self.announce_proposal(cx);
+        }
     }
 
     /// Restarts the election if the proposed leader itself shows a worse vote, for example after it has lost data.

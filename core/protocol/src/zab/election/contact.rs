@@ -98,8 +98,9 @@ impl PeerState {
             return contact.backs;
         }
 
-        // Apache's server keeps the best vote that it has seen.
-        let Some(vote) = info.vote.filter(|vote| vote.leader != ServerId::NONE) else { return false };
+        // Apache's server keeps the best vote that it has seen. As a future member, it begins without a candidate.
+        let can_vote = |vote: &Vote| vote.leader != ServerId::NONE || info.apache_round.is_some();
+        let Some(vote) = info.vote.filter(can_vote) else { return false };
         vote.leader == self.config.id
             || (info.state == ServerState::Looking && self.is_better_vote(&self.own_vote(), &vote))
     }

@@ -29,7 +29,7 @@
 //! | 12 | Until you are in sync, leave a leader or voters that are silent or have changed their mind, and withdraw your vote if your disk hangs. A discovery gets `syncLimit`, and twice as long each time that disks were too slow. A silent leader gets `initLimit` at its second attempt. | `initLimit` is for moving data. | `../patience.rs`, `../split_election.rs`, `contact.rs`, `../leader/establish.rs` |
 //! | 13 | End the final wait when all voters agree or are known to be stopped, unless Apache's server wins. Keep dialling a leader that still waits. | No better vote can come. | `votes.rs`, `../learner/` |
 //! | 14 | A repeated vote doesn't prolong the final wait. Tell an observer each vote once. | Neither would end beside a server that keeps asking. | `votes.rs`, `admission.rs` |
-//! | 15 | Begin a new round if your candidate withdraws. Without a candidate, join a lower round. | That round can't succeed. | `admission.rs` |
+//! | 15 | Begin a new round if your candidate withdraws. Without a candidate, join a lower round. With one, join Apache's server that has none. | That round can't succeed. | `admission.rs` |
 //! | 16 | Begin a new round if your own vote changes. Beside Apache's server, not while you support a better one. Make that server begin one too, also when its round has lasted `initLimit`. | Others may have adopted the old one. Apache's server calls lost peers only then. | this one, `contact.rs` |
 //! | 17 | As a leader, stand down for a later promise or a longer log. | That server could never follow. | `../leader/` |
 //! | 18 | If you have lost data, don't stand, and vote only for a history that has all that you had. | You may have acknowledged a commit. | `../data_loss.rs`, `../needed_voter.rs` |

@@ -214,3 +214,17 @@ fn an_old_file_is_not_taken_from_apaches_server_that_passes_it_on() {
     one.hear(3, Notification { config, ..note(ServerState::Looking, 3, (2, z(2, 1)), 1) });
     assert_eq!(in_force(&one), [voters(&[1, 2, 3])]);
 }
+
+#[test]
+fn apaches_future_member_is_offered_a_candidate_in_its_own_round() {
+    let config = format!("{}version=1", text(&[1]));
+    let mut one = among(1, &config, &[(z(1, 1), Bytes::from(text(&[1, 2])))]);
+    one.step(Input::Synced { upto: one.peer.state.last_lsn });
+
+    let waiting = Notification { config, ..note(ServerState::Looking, ServerId::NONE.0, (1, z(1, 1)), 5) };
+    for _ in 0..2 {
+        one.hear(2, waiting.clone());
+        one.wait(Duration::from_millis(400));
+    }
+    assert_eq!((one.peer.vote().leader, one.peer.round()), (ServerId(1), 5));
+}
