@@ -43,8 +43,12 @@ impl Leader {
                     self.begin_synchronization(state, epoch, cx);
                 }
                 Stage::Synchronization { epoch, lsn, synced_voters } => {
-                    if state.synced >= *lsn {
-                        synced_voters.insert(state.config.id);
+                    if state.synced >= *lsn && synced_voters.insert(state.config.id) {
+                        if state.is_mixed() {
+                            self.deadline = cx.now.mono + state.config.init_time();
+                        }
+                        self.synchronize_all(state, cx);
+                        continue;
                     }
                     if !state.members.has_quorum(synced_voters) || !state.excludes_other_leaders(synced_voters) {
                         return Ok(());
@@ -52,6 +56,7 @@ impl Leader {
                     let (epoch, by) = (*epoch, core::mem::take(synced_voters));
                     self.stage = Stage::Broadcast { epoch };
                     self.establish(state, epoch, by, cx);
+                    self.synchronize_all(state, cx);
                 }
                 Stage::Broadcast { .. } => return Ok(()),
             }
@@ -205,6 +210,11 @@ impl Leader {
         self.deadline = cx.now.mono + state.config.init_time();
         self.stage = Stage::Synchronization { epoch, lsn, synced_voters: BTreeSet::new() };
 
+        self.synchronize_all(state, cx);
+    }
+
+    /// Sends the history to the learners that have promised and still wait for it.
+    fn synchronize_all(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) {
         let ready: Vec<_> = self.connections().collect();
         for conn in ready {
             self.synchronize(state, conn, cx);

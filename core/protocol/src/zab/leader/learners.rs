@@ -135,6 +135,12 @@ impl Leader {
         let Some(learner) = self.learners.get_mut(&conn) else { return };
         let LearnerStep::EpochAcked { last, promised_before } = learner.step else { return };
 
+        // Apache's server waits `initLimit` for the history, but then only `syncLimit` for this leader's disk.
+        let writes_epoch = matches!(self.stage, Stage::Synchronization { lsn, .. } if state.synced < lsn);
+        if writes_epoch && state.shows_no_identity(learner.server) {
+            return;
+        }
+
         let plan = plan(last, &state.history, committed);
         if plan.kind != SyncKind::Snap {
             self.send_from_memory(state, conn, &plan, last, cx);

@@ -273,6 +273,20 @@ fn apaches_leader_is_not_left_for_a_voter_that_does_not_list_it() {
 }
 
 #[test]
+fn apaches_server_gets_the_history_when_the_leaders_epoch_is_durable() {
+    let mut one = with_data(ME, 3);
+    one.win();
+    one.step(Input::Accepted { conn: ConnId(1) });
+    one.packet(1, PeerMsg::FollowerInfo { accepted: Epoch(1), info: info(1) });
+
+    one.syncs = false;
+    assert_eq!(sent(&one.packet(1, PeerMsg::AckEpoch { last: z(1, 2), current: Some(Epoch(1)) })), []);
+
+    let said = one.step(Input::Synced { upto: one.peer.state.last_lsn });
+    assert!(matches!(sent(&said).last(), Some(PeerMsg::NewLeader { .. })));
+}
+
+#[test]
 fn a_voter_with_another_history_is_not_called_unreachable() {
     let mut one = with_data(1, 5);
     one.hear(2, told(Looking, 2, "log=200000001,200000001 current=2 epoch=1,a,0,0 epoch=2,b,100000001,1", 5));
