@@ -69,8 +69,11 @@ impl Leaderless {
 fn cause(peer: &Peer, election: Option<&Election>, now: Instant) -> String {
     let why = peer.why_no_leader(now);
     let is_certain = matches!(why, Some(NoLeader::Histories { .. } | NoLeader::OwnDisk));
-    if !is_certain && let Some(other_list) = other_list(peer) {
-        return other_list;
+    if !is_certain && let Some(mut text) = other_list(peer) {
+        for server in why.iter().flat_map(unreached) {
+            text += &format!(" [server {server} doesn't answer]");
+        }
+        return text;
     }
     let Some(why) = why else { return progress(peer) };
 
