@@ -226,7 +226,7 @@ impl Leader {
     /// It gets UPTODATE only once the leader is established. Until then its clients could read uncommitted data.
     ///
     /// Apache's followers may first acknowledge transactions of their history (ZOOKEEPER-4685). Those need no ACK.
-    pub(super) fn on_new_leader_ack(&mut self, conn: ConnId, zxid: Zxid, cx: &mut StepContext<'_>) {
+    pub(super) fn on_new_leader_ack(&mut self, state: &PeerState, conn: ConnId, zxid: Zxid, cx: &mut StepContext<'_>) {
         let Some(learner) = self.learners.get_mut(&conn) else { return };
         debug_assert_eq!(learner.step, LearnerStep::Syncing, "NEWLEADER was not sent");
         let (server, votes) = (learner.server, learner.votes);
@@ -234,7 +234,9 @@ impl Leader {
         match &mut self.stage {
             Stage::Synchronization { epoch, synced_voters, .. } if zxid == epoch.start() => {
                 learner.step = LearnerStep::NewLeaderAcked;
-                if votes {
+                // Zebu's observer rejoins as a voter for an open change. Apache's does so only after UPTODATE.
+                let is_promoted = state.has_open_change() && state.members.is_voter(server);
+                if votes || (is_promoted && state.shows_no_identity(server)) {
                     synced_voters.insert(server);
                 }
             }

@@ -299,7 +299,7 @@ impl Leader {
                 self.on_epoch_ack(state, conn, last, current, cx)
             }
             (LearnerStep::Syncing, PeerMsg::Ack { zxid }) => {
-                self.on_new_leader_ack(conn, zxid, cx);
+                self.on_new_leader_ack(state, conn, zxid, cx);
                 Ok(())
             }
             (LearnerStep::NewLeaderAcked | LearnerStep::Serving, PeerMsg::Ack { zxid }) => {

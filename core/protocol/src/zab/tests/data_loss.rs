@@ -228,3 +228,17 @@ fn apaches_future_member_is_offered_a_candidate_in_its_own_round() {
     }
     assert_eq!((one.peer.vote().leader, one.peer.round()), (ServerId(1), 5));
 }
+
+#[test]
+fn apaches_observer_helps_to_commit_its_open_promotion() {
+    let members = format!("{}server.1=s1:1:2:observer\nversion=1", text(&[ME]));
+    let mut one = among(ME, &members, &[(z(1, 1), Bytes::from(text(&[1, ME])))]);
+    one.step(Input::Synced { upto: one.peer.state.last_lsn });
+    one.win();
+
+    one.step(Input::Accepted { conn: ConnId(1) });
+    one.packet(1, PeerMsg::ObserverInfo { accepted: Epoch(1), info: info(1) });
+    one.packet(1, PeerMsg::AckEpoch { last: z(1, 1), current: Some(Epoch(1)) });
+    one.packet(1, PeerMsg::Ack { zxid: z(2, 0) });
+    assert_eq!(in_force(&one), [voters(&[1, ME])]);
+}
