@@ -170,8 +170,9 @@ pub fn text(facts: &LogFacts) -> String {
     };
     let mut text = format!("{}: {span}, {}", name(&facts.path), facts.end);
     for (after, zxid) in &facts.holes {
+        let problem = if zxid <= after { "repeated or out of order" } else { "missing" };
         text += &format!(
-            "\n  transactions are missing between {} and {}; this is an error unless a snapshot contains them",
+            "\n  transactions are {problem} between {} and {}; this is an error unless a snapshot contains them",
             show::hex(*after),
             show::hex(*zxid)
         );
