@@ -8,6 +8,7 @@ SERVERS = r"servers? (\d+(?:, \d+)*)"
 UNREACHED = re.compile(SERVERS + r"(?: can't be reached|, which this server can't reach| was elected, but this server)")
 WITHOUT_DATA = re.compile(SERVERS + " can't vote")
 OTHER_LIST = re.compile(SERVERS + " was last seen with other voters")
+SIGNS_OF_LOOKUPS = re.compile("resolve|does not (connect back|respond)|certificate")
 # No story cuts a link or stops the only server with a commit.
 NEVER_TRUE = re.compile("has a longer log|has committed transactions that")
 
@@ -20,7 +21,7 @@ def mistake(warning: str, author: Member, servers: dict[int, Member]) -> str | N
         return [servers[int(one)] for ids in pattern.findall(warning) for one in ids.split(", ")]
 
     # A peer that can't look up a name can neither call back nor check a certificate.
-    blames_lookups = story.lookups != "quick" and re.search("resolve|does not (connect back|respond)|certificate", warning)
+    blames_lookups = story.lookups != "quick" and SIGNS_OF_LOOKUPS.search(warning)
     for server in named(UNREACHED):
         if server.is_settled() and not blames_lookups:
             return f"server {server.id} runs, and can be reached"

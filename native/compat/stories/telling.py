@@ -192,7 +192,7 @@ class Telling:
             self._require_service_while_lists_differ()
 
     def _require_service_while_lists_differ(self) -> None:
-        """Beside Apache, a server may stay out until all have the same list. The manual says to go on if writes work."""
+        """Beside Apache, a server may stay out until all lists are equal. The manual says to go on if writes work."""
         if self.story.programs == "zebu" or all(server.members == self.final for server in self._running()):
             self._require_service()
         else:
