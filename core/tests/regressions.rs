@@ -438,6 +438,29 @@ fn a_leader_with_a_hung_disk_stands_down_for_a_quorum_that_it_does_not_reach() {
 }
 
 #[test]
+fn no_change_of_the_members_makes_a_leader_with_a_hung_disk_necessary() {
+    let changes = [
+        json!({ "voters": [2, 3] }),
+        json!({ "voters": [3] }),
+        json!({ "voters": [2, 3], "observers": [1] }),
+        json!({ "voters": [1, 2] }),
+    ];
+
+    for change in changes {
+        for follower_returns in [false, true] {
+            let mut script = Script::running(json!({ "reconfig": true }), THREE);
+            connect(&mut script, 3).press(json!({ "disk-delay": { "server": 3, "ms": 600_000 } }));
+            script.operate(&[3], json!({ "reconfig": change })).run(50).press(ask("create /x"));
+
+            if follower_returns {
+                script.press(json!({ "kill": 2 })).press(json!({ "restart": 2 }));
+            }
+            script.until(json!({ "leader": { "server": "1,2" } })).write(&[1, 2]).play();
+        }
+    }
+}
+
+#[test]
 fn a_server_stops_voting_for_one_that_only_it_reaches() {
     // Server 4 has the next best vote itself, and has to show it.
     for (neighbour, others, disk_ms) in [(2, "3,4", 0), (4, "2,3", 600_000)] {

@@ -15,6 +15,8 @@ impl Leader {
     /// Sends a transaction to the followers and logs it.
     ///
     /// Sending need not wait for the disk. After a crash this server gets a new epoch, so it never reuses the zxid.
+    /// Only a reconfiguration waits, as in Apache's server: once the followers have it, they may need this server for a
+    /// quorum, so its disk must work.
     pub(in crate::zab) fn propose(
         &mut self,
         state: &mut PeerState,
@@ -28,19 +30,37 @@ impl Leader {
         self.outstanding.insert(zxid, BTreeSet::new());
         cx.fx.report(|| ProtocolEvent::Proposed { zxid });
 
+        let change = change_in(state, cx.state_machine, zxid, &txn).ok().flatten();
+        if change.is_some() && state.edition.has_contacts() {
+            self.first_unsent.get_or_insert(zxid);
+        }
+        if self.first_unsent.is_none() {
+            self.send_proposal(zxid, &txn, cx);
+        }
+
+        state.append(zxid, txn, change, cx);
+        if state.breaks(BrokenRule::AckBeforeSync) {
+            self.acknowledge(state, state.config.id, zxid, cx);
+        }
+        Ok(())
+    }
+
+    fn send_proposal(&mut self, zxid: Zxid, txn: &Bytes, cx: &mut StepContext<'_>) {
         for (conn, learner) in &mut self.learners {
             if learner.votes && learner.step.gets_proposals() {
                 cx.send(*conn, PeerMsg::Proposal { zxid, txn: txn.clone() });
                 learner.oldest_unacked.get_or_insert((zxid, cx.now.mono));
             }
         }
+    }
 
-        let change = change_in(state, cx.state_machine, zxid, &txn).ok().flatten();
-        state.append(zxid, txn, change, cx);
-        if state.breaks(BrokenRule::AckBeforeSync) {
-            self.acknowledge(state, state.config.id, zxid, cx);
+    /// Sends a reconfiguration that is now on the disk, and the proposals that have waited behind it.
+    pub(super) fn send_stored_change(&mut self, state: &PeerState, cx: &mut StepContext<'_>) {
+        let Some(change) = self.first_unsent.take_if(|change| *change <= state.durable()) else { return };
+
+        for entry in state.history.after(state.history.committed()).filter(|entry| entry.zxid >= change) {
+            self.send_proposal(entry.zxid, &entry.txn, cx);
         }
-        Ok(())
     }
 
     /// ACK: a follower has the proposal on its disk. An ACK with the counter 0 answers UPTODATE instead.
@@ -96,7 +116,8 @@ impl Leader {
             let enough = (state.members.commits(*next, acks) && state.excludes_other_leaders(acks))
                 || (state.breaks(BrokenRule::OldQuorumOnly) && state.members.committed.has_quorum(acks))
                 || (state.breaks(BrokenRule::CommitWithoutQuorum) && !acks.is_empty());
-            if !enough || self.designated_leader.is_some() || state.is_disk_lagging() {
+            let is_sent = self.first_unsent != Some(*next);
+            if !enough || !is_sent || self.designated_leader.is_some() || state.is_disk_lagging() {
                 break;
             }
 

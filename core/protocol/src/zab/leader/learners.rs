@@ -229,10 +229,11 @@ impl Leader {
         // then log transactions twice. So it gets the open proposals afterwards.
         let is_zebu = state.peers.get(&learner.server).is_some_and(|info| info.contact.is_some());
         let defers_open_proposals = !is_zebu && state.edition.has_contacts();
-        let mut new_leader = Some(PeerMsg::NewLeader { epoch, config: state.members.last_seen().text() });
+        let members = if self.first_unsent.is_some() { &state.members.committed } else { state.members.last_seen() };
+        let mut new_leader = Some(PeerMsg::NewLeader { epoch, config: members.text() });
 
         let mut sent = 0;
-        for entry in state.history.after(from) {
+        for entry in state.history.after(from).take_while(|entry| Some(entry.zxid) != self.first_unsent) {
             let is_committed = entry.zxid <= committed;
             if !is_committed
                 && defers_open_proposals

@@ -62,6 +62,9 @@ pub struct Leader {
     /// The first proposal removes a voter and has its quorum. Its commit waits for this write of the new members.
     #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
     storing_members: Option<Lsn>,
+    /// A reconfiguration that is not on this leader's disk yet. No learner hears of it or of later proposals.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
+    first_unsent: Option<Zxid>,
 }
 
 #[derive(Clone, Debug)]
@@ -93,6 +96,7 @@ impl Leader {
             last_proposed: Zxid::ZERO,
             designated_leader: None,
             storing_members: None,
+            first_unsent: None,
         }
     }
 
@@ -331,6 +335,8 @@ impl Leader {
 
     /// The leader counts for a quorum like a follower: only with what is on its disk.
     pub(super) fn on_synced(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) -> RoleOutcome {
+        self.send_stored_change(state, cx);
+
         let durable = state.durable();
         let me = state.config.id;
         let ready: Vec<_> =
