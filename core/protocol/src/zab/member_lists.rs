@@ -6,6 +6,7 @@
 //! * An election needs a server from each quorum of the shorter list. That server has what such a quorum committed.
 //! * If the servers with the shorter list are a quorum of it, a commit needs one of them too.
 //! * While a server with the shorter list looks for a leader, only voters of that list lead. It can't follow others.
+//!   Apache's server may lead anyway, since it would not withdraw.
 //!
 //! A server may join a leader that is established by the leader's own list, since joining elects nobody.
 //!
