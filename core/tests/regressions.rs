@@ -74,6 +74,23 @@ fn a_future_voter_that_missed_the_open_change_helps_to_establish_a_leader() {
 }
 
 #[test]
+fn a_voter_that_lacks_the_open_change_and_fails_again_and_again_is_shown_it() {
+    // Server 1 takes the first vote of server 2 for the result, in each round. That depends on the latencies.
+    for seed in 1..=20 {
+        let mut script = Script::new(json!({ "reconfig": true, "settles_early": true, "seed": seed }));
+        script.start_with(&[1, 2], &[1, 2]).operate(&[3], json!({ "configure": { "voters": THREE } }));
+        script.operate(&[4], json!({ "configure": { "voters": [1, 2, 4] } })).start(&[3, 4]);
+
+        let change = json!({ "kind": "PROPOSAL", "to": 1, "with": "config" });
+        script.press(json!({ "trouble": { "next-message": { "which": change, "act": "hold" } } }));
+        script.operate(&[2], json!({ "reconfig": { "voters": FOUR } }));
+        script.until(json!({ "members": { "at": "2,3", "voters": [1, 2], "proposed": FOUR } })).run(100);
+
+        script.stop(FOUR).start(&[1]).start(&[2, 3, 4]).write(FOUR).play();
+    }
+}
+
+#[test]
 fn a_member_that_was_down_learns_the_configuration_from_removed_servers() {
     let mut script = Script::running(json!({ "reconfig": true }), THREE);
     script.stop(&[1]).start_with(&[4], FOUR).start_with(&[5], &[1, 2, 3, 5]).write(&[2, 3, 4, 5]);

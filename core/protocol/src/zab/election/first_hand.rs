@@ -65,8 +65,12 @@ impl Peer {
     }
 
     /// A voter has entered the election, and may bring a result. Relayed votes get a moment for that.
-    pub(super) fn on_newcomer(&mut self, now: Instant) {
-        if let Role::Looking(Election::Voting(voting)) = &mut self.role {
+    ///
+    /// One that only returns from a failed attempt doesn't prolong that moment. It may fail again and again.
+    pub(super) fn on_newcomer(&mut self, has_failed: bool, now: Instant) {
+        let Role::Looking(Election::Voting(voting)) = &mut self.role else { return };
+
+        if !has_failed || voting.stalls_at.is_none() {
             voting.stalls_at = Some(now + self.state.config.min_notification);
         }
     }

@@ -369,6 +369,7 @@ impl Peer {
             info.map(|info| info.has_quorum().is_some())
         };
         let before = looking(self);
+        let has_just_voted = self.state.heard(from, now).is_some_and(|info| info.looking_until > Some(now));
 
         let is_fresh = self.freshness.on_notification(from);
         let received = ReceivedNotification { from, notification, is_fresh };
@@ -377,7 +378,7 @@ impl Peer {
         // It has begun to look, or has begun again.
         let is_new = matches!((before, looking(self)), (None, Some(_)) | (Some(true), Some(false)));
         if is_new && self.state.members.is_voter(from) {
-            self.on_newcomer(now);
+            self.on_newcomer(has_just_voted && before.is_none(), now);
         }
 
         self.process_notification(received, cx);
