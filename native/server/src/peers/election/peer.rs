@@ -183,7 +183,7 @@ impl Peer {
     pub fn trouble(&self) -> Option<String> {
         match self.reach.trouble() {
             None if self.slot.lock().is_unheard => {
-                Some("it accepts connections but does not respond. Check its load and its name lookups".into())
+                Some("it accepts connections but does not respond. Check its disk, load and name lookups".into())
             }
             known => known,
         }
