@@ -10,7 +10,7 @@ use alloc::sync::Arc;
 const CHEAP: usize = 64;
 
 /// An ACL, and whether it permits the request.
-type Verdict = (Arc<[Acl]>, bool);
+type CheckedAcl = (Arc<[Acl]>, bool);
 
 /// Checks ACLs for one client, each only once. ACLs are identified by their address, so stored copies have to be
 /// shared, as in [`crate::tree::acl::AclTable`].
@@ -19,7 +19,7 @@ pub struct AclCache<'a> {
     rules: &'a AccessRules,
     ids: &'a [Id],
     /// Results by address and permission. Each entry keeps the ACL, so that no other can get the same address.
-    known: BTreeMap<(usize, i32), Verdict>,
+    known: BTreeMap<(usize, i32), CheckedAcl>,
 }
 
 impl<'a> AclCache<'a> {

@@ -284,7 +284,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_same_as_a_plain_set(steps in prop::collection::vec((0u32..3000, 0usize..4, 0usize..5), 0..3000)) {
+        fn it_behaves_like_a_plain_set(steps in prop::collection::vec((0u32..3000, 0usize..4, 0usize..5), 0..3000)) {
             let (mut names, mut plain) = (Names::new(), BTreeSet::new());
             let mut copies = Vec::new();
             for (number, repeats, kind) in steps {

@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_and_zxids() {
+    fn a_file_name_tells_its_kind_and_zxid() {
         assert_eq!(log(Zxid(0x1_0000_001d)), "log.10000001d");
         assert_eq!(snapshot(Zxid(0), Compression::None), "snapshot.0");
         assert_eq!(snapshot(Zxid(0x1d), Compression::Gzip), "snapshot.1d.gz");

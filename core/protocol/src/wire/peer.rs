@@ -357,12 +357,12 @@ impl Default for Limits {
 pub struct PacketDecoder {
     sender: Sender,
     limits: Limits,
-    progress: Progress,
+    position: Position,
 }
 
 /// The decoder's position in the buffer, in bytes from its start.
 #[derive(Clone, Debug)]
-enum Progress {
+enum Position {
     /// At the start of a packet.
     Head,
     /// At the start of the authinfo.
@@ -380,12 +380,12 @@ enum Progress {
 impl PacketDecoder {
     /// A decoder for a connection on which `sender` sends, starting with its first byte.
     pub const fn new(sender: Sender, limits: Limits) -> PacketDecoder {
-        PacketDecoder { sender, limits, progress: Progress::Head }
+        PacketDecoder { sender, limits, position: Position::Head }
     }
 
     /// While a SNAP is arriving: takes the next part of its body out of `buf`. The message will have only the rest.
     pub fn take_snapshot_part(&mut self, buf: &mut BytesMut) -> Option<Bytes> {
-        let Progress::Body { scanner, .. } = &mut self.progress else { return None };
+        let Position::Body { scanner, .. } = &mut self.position else { return None };
         Some(scanner.take_scanned(buf))
     }
 
@@ -397,7 +397,7 @@ impl PacketDecoder {
     /// packet is unknown.
     pub fn next(&mut self, buf: &mut BytesMut) -> Result<Option<PeerMsg>, DecodeError> {
         // Most packets are an ACK or a COMMIT, with neither data nor identities.
-        if let (Progress::Head, Some(packet)) = (&self.progress, buf.first_chunk::<{ DATA_AT + 4 }>())
+        if let (Position::Head, Some(packet)) = (&self.position, buf.first_chunk::<{ DATA_AT + 4 }>())
             && packet.ends_with(&[0xff; 8])
             && let Some(message) = ack_or_commit(packet)
         {
@@ -406,15 +406,15 @@ impl PacketDecoder {
         }
 
         loop {
-            self.progress = match self.progress {
-                Progress::Head => match length(buf, 12, "packet's data", self.limits.field)? {
-                    Some(size) => Progress::Auth { at: DATA_AT + size },
+            self.position = match self.position {
+                Position::Head => match length(buf, 12, "packet's data", self.limits.field)? {
+                    Some(size) => Position::Auth { at: DATA_AT + size },
                     None => return Ok(None),
                 },
-                Progress::Auth { at } => match int(buf, at) {
-                    Some(-1) => Progress::Whole { end: at + 4 },
+                Position::Auth { at } => match int(buf, at) {
+                    Some(-1) => Position::Whole { end: at + 4 },
                     Some(count) => match u32::try_from(count) {
-                        Ok(count) => Progress::Strings { at: at + 4, left: u64::from(count) * 2, data_end: at },
+                        Ok(count) => Position::Strings { at: at + 4, left: u64::from(count) * 2, data_end: at },
                         Err(_) => {
                             let fault = Fault::Count { count, most: self.limits.field / Id::MIN_SIZE };
                             return Err(DecodeError::new("packet's authinfo", at, fault));
@@ -422,38 +422,38 @@ impl PacketDecoder {
                     },
                     None => return Ok(None),
                 },
-                Progress::Strings { at, left: 0, .. } => Progress::Whole { end: at },
-                Progress::Strings { at, left, data_end } => {
+                Position::Strings { at, left: 0, .. } => Position::Whole { end: at },
+                Position::Strings { at, left, data_end } => {
                     // All identities together must stay within the limit.
                     let Some(most) = self.limits.field.checked_sub(at - data_end) else {
                         let fault = Fault::Expected("a smaller list of identities");
                         return Err(DecodeError::new("packet's authinfo", data_end, fault));
                     };
                     match length(buf, at, "packet's authinfo", most)? {
-                        Some(size) => Progress::Strings { at: at + 4 + size, left: left - 1, data_end },
+                        Some(size) => Position::Strings { at: at + 4 + size, left: left - 1, data_end },
                         None => return Ok(None),
                     }
                 }
-                Progress::Whole { end } if buf.len() < end => return Ok(None),
-                Progress::Whole { end } => {
-                    self.progress = Progress::Head;
+                Position::Whole { end } if buf.len() < end => return Ok(None),
+                Position::Whole { end } => {
+                    self.position = Position::Head;
                     match self.take_packet(buf, end)? {
                         PeerMsg::Snap { zxid, .. } => {
-                            Progress::Body { zxid, scanner: BodyScanner::new(self.limits.snapshot) }
+                            Position::Body { zxid, scanner: BodyScanner::new(self.limits.snapshot) }
                         }
                         message => return Ok(Some(message)),
                     }
                 }
-                Progress::Body { zxid, ref mut scanner } => match scanner.scan(buf)? {
-                    Some(size) => Progress::BodyEnd { zxid, size },
+                Position::Body { zxid, ref mut scanner } => match scanner.scan(buf)? {
+                    Some(size) => Position::BodyEnd { zxid, size },
                     None => return Ok(None),
                 },
-                Progress::BodyEnd { zxid, size } => {
+                Position::BodyEnd { zxid, size } => {
                     let Some(end) = buf.get(size..).and_then(|rest| rest.first_chunk::<14>()) else { return Ok(None) };
                     if end != SNAP_END {
                         return Err(DecodeError::new("end of SNAP", size, Fault::Expected("\"BenWasHere\"")));
                     }
-                    self.progress = Progress::Head;
+                    self.position = Position::Head;
                     let body = buf.split_to(size).freeze();
                     buf.advance(SNAP_END.len());
                     return Ok(Some(PeerMsg::Snap { zxid, body }));

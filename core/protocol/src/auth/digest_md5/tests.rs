@@ -35,7 +35,7 @@ fn asked() -> Server {
 }
 
 #[test]
-fn the_example_of_the_rfc() {
+fn responses_match_the_example_of_the_rfc() {
     let secrets = Secrets {
         user: "chris",
         realm: "elwood.innosoft.com",
@@ -50,7 +50,7 @@ fn the_example_of_the_rfc() {
 }
 
 #[test]
-fn an_exchange_with_apaches_server() {
+fn tokens_match_an_exchange_with_apaches_server() {
     let mut server = asked();
     let reply = server.respond(&users(), ANSWER.as_bytes()).expect("the right password");
     assert_eq!(reply, Reply { token: RSPAUTH.into(), user: Some("bob".into()) });

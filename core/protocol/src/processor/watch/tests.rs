@@ -22,7 +22,7 @@ fn fire(watches: &mut WatchRegistry, change: &Change) -> Vec<(u64, EventKind, St
 /// Connections 1 to 4 each have one kind of watch on `/`, `/a` and `/a/b`. Lists who is notified of the first change, and
 /// of the second one.
 #[test]
-fn each_change_by_each_kind_of_watch() {
+fn a_change_triggers_only_the_watches_of_its_kind() {
     for (kind, path, sent, again) in [
         (Created, "/a/b", vec![1, 3, 4], vec![3, 4]),
         (DataChanged, "/a/b", vec![1, 3, 4], vec![3, 4]),

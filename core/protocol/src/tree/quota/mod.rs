@@ -336,7 +336,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn limits_as_clients_write_them() {
+    fn limits_are_read_as_clients_write_them() {
         let limits = |count, bytes, count_hard, bytes_hard| Limits { count, bytes, count_hard, bytes_hard };
         for (text, expected) in [
             ("count=3,bytes=-1", limits(Some(3), None, None, None)),

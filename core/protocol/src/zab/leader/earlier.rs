@@ -1,7 +1,7 @@
 //! How an elected server of an [earlier edition](crate::edition) noticed that its voters follow another one. Now
 //! `zab/patience.rs` does that.
 
-use super::{Leader, Stage};
+use super::{Leader, LeaderStep};
 use crate::collections::BTreeSet;
 use crate::id::ServerId;
 use crate::protocol_event::StandDown;
@@ -70,7 +70,7 @@ impl Supporters {
 impl Leader {
     /// The voters to ask now whether they still want to follow this leader: those that have not connected in time.
     fn voters_to_ask(&mut self, state: &PeerState, now: Instant) -> Vec<ServerId> {
-        let (Stage::Discovery { heard }, Some(supporters)) = (&self.stage, &mut self.supporters) else {
+        let (LeaderStep::Discovery { heard }, Some(supporters)) = (&self.stage, &mut self.supporters) else {
             return Vec::new();
         };
         if !supporters.is_time_to_ask(state, now) {
@@ -86,7 +86,9 @@ impl Leader {
         from: ServerId,
         notification: &Notification,
     ) -> RoleOutcome {
-        let (Stage::Discovery { .. }, Some(supporters)) = (&self.stage, &mut self.supporters) else { return Ok(()) };
+        let (LeaderStep::Discovery { .. }, Some(supporters)) = (&self.stage, &mut self.supporters) else {
+            return Ok(());
+        };
         if supporters.on_notification(state, from, notification) { Ok(()) } else { Err(StandDown::OtherLeader) }
     }
 }

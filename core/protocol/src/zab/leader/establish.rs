@@ -1,7 +1,7 @@
 //! Discovery and synchronisation: an elected server gets an epoch of its own, and commits its history.
 
 use super::learners::{LearnerConn, LearnerStep};
-use super::{Leader, Stage};
+use super::{Leader, LeaderStep};
 use crate::collections::BTreeSet;
 use crate::config::{BrokenRule, MemberKind};
 use crate::effect::DropReason;
@@ -19,7 +19,7 @@ impl Leader {
     pub(in crate::zab) fn advance(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) -> RoleOutcome {
         loop {
             match &mut self.stage {
-                Stage::Discovery { heard } => {
+                LeaderStep::Discovery { heard } => {
                     let servers: BTreeSet<_> = heard.keys().copied().collect();
                     if !state.members.has_quorum(&servers) {
                         return Ok(());
@@ -27,14 +27,14 @@ impl Leader {
                     let highest = heard.values().copied().max().unwrap_or(state.accepted);
                     self.choose_epoch(state, highest, servers, cx)?;
                 }
-                Stage::Promising { epoch, lsn } => {
+                LeaderStep::Promising { epoch, lsn } => {
                     if state.synced < *lsn {
                         return Ok(());
                     }
                     let epoch = *epoch;
                     self.announce_epoch(state, epoch, cx);
                 }
-                Stage::Agreeing { epoch, promised } => {
+                LeaderStep::Agreeing { epoch, promised } => {
                     if !state.members.has_quorum(promised) || !state.covers_shorter_lists(promised) {
                         return Ok(());
                     }
@@ -42,7 +42,7 @@ impl Leader {
                     cx.fx.report(|| ProtocolEvent::EpochAgreed { epoch, by: promised.iter().copied().collect() });
                     self.begin_synchronization(state, epoch, cx);
                 }
-                Stage::Synchronization { epoch, lsn, synced_voters } => {
+                LeaderStep::Synchronization { epoch, lsn, synced_voters } => {
                     if state.synced >= *lsn && synced_voters.insert(state.config.id) {
                         if state.is_mixed() {
                             self.deadline = cx.now.mono + state.config.init_time();
@@ -54,11 +54,11 @@ impl Leader {
                         return Ok(());
                     }
                     let (epoch, by) = (*epoch, core::mem::take(synced_voters));
-                    self.stage = Stage::Broadcast { epoch };
+                    self.stage = LeaderStep::Broadcast { epoch };
                     self.establish(state, epoch, by, cx);
                     self.synchronize_all(state, cx);
                 }
-                Stage::Broadcast { .. } => return Ok(()),
+                LeaderStep::Broadcast { .. } => return Ok(()),
             }
         }
     }
@@ -93,13 +93,15 @@ impl Leader {
         let (step, heard) = (LearnerStep::InfoReceived, cx.now.mono);
         let mut learner = LearnerConn::new(server, votes, step, heard);
         match &mut self.stage {
-            Stage::Discovery { heard } => {
+            LeaderStep::Discovery { heard } => {
                 if counts {
                     heard.insert(server, accepted);
                 }
             }
-            Stage::Promising { .. } => {}
-            Stage::Agreeing { epoch, .. } | Stage::Synchronization { epoch, .. } | Stage::Broadcast { epoch } => {
+            LeaderStep::Promising { .. } => {}
+            LeaderStep::Agreeing { epoch, .. }
+            | LeaderStep::Synchronization { epoch, .. }
+            | LeaderStep::Broadcast { epoch } => {
                 cx.send(conn, PeerMsg::LeaderInfo { epoch: *epoch, protocol: PROTOCOL_VERSION });
                 learner.step = LearnerStep::EpochSent;
             }
@@ -129,7 +131,7 @@ impl Leader {
         let epoch = highest.next();
         cx.fx.report(|| ProtocolEvent::EpochProposed { epoch, heard: servers.into_iter().collect() });
         let lsn = state.accept_epoch(epoch, cx.fx);
-        self.stage = Stage::Promising { epoch, lsn };
+        self.stage = LeaderStep::Promising { epoch, lsn };
         Ok(())
     }
 
@@ -143,7 +145,7 @@ impl Leader {
         }
 
         self.deadline = cx.now.mono + state.discovery_time();
-        self.stage = Stage::Agreeing { epoch, promised: BTreeSet::from([state.config.id]) };
+        self.stage = LeaderStep::Agreeing { epoch, promised: BTreeSet::from([state.config.id]) };
     }
 
     /// ACKEPOCH: counts a promise, unless it is repeated (`current` is `None`) or the voter has a newer history.
@@ -164,7 +166,7 @@ impl Leader {
 
         // A promise counts even if the server joins as an observer: it may not know yet that it is a voter.
         let counts = state.members.is_voter(server);
-        if let Stage::Agreeing { promised, .. } = &mut self.stage
+        if let LeaderStep::Agreeing { promised, .. } = &mut self.stage
             && let Some(current) = current
             && (votes || counts)
         {
@@ -186,7 +188,7 @@ impl Leader {
         }
 
         learner.step = LearnerStep::EpochAcked { last, promised_before: current.is_none() };
-        if matches!(self.stage, Stage::Synchronization { .. } | Stage::Broadcast { .. }) {
+        if matches!(self.stage, LeaderStep::Synchronization { .. } | LeaderStep::Broadcast { .. }) {
             self.synchronize(state, conn, cx);
         }
         Ok(())
@@ -197,7 +199,7 @@ impl Leader {
     /// The quorum that has promised refuses all earlier leaders, so none of them can add to that history.
     fn begin_synchronization(&mut self, state: &mut PeerState, epoch: Epoch, cx: &mut StepContext<'_>) {
         debug_assert!(
-            matches!(&self.stage, Stage::Agreeing { promised, .. } if state.members.has_quorum(promised)),
+            matches!(&self.stage, LeaderStep::Agreeing { promised, .. } if state.members.has_quorum(promised)),
             "no history changes before a quorum has promised"
         );
 
@@ -208,7 +210,7 @@ impl Leader {
         state.propose_initial_config(epoch, cx);
         let lsn = state.begin_epoch(epoch, cx.fx);
         self.deadline = cx.now.mono + state.config.init_time();
-        self.stage = Stage::Synchronization { epoch, lsn, synced_voters: BTreeSet::new() };
+        self.stage = LeaderStep::Synchronization { epoch, lsn, synced_voters: BTreeSet::new() };
 
         self.synchronize_all(state, cx);
     }
@@ -232,7 +234,7 @@ impl Leader {
         let (server, votes) = (learner.server, learner.votes);
 
         match &mut self.stage {
-            Stage::Synchronization { epoch, synced_voters, .. } if zxid == epoch.start() => {
+            LeaderStep::Synchronization { epoch, synced_voters, .. } if zxid == epoch.start() => {
                 learner.step = LearnerStep::NewLeaderAcked;
                 // Zebu's observer rejoins as a voter for an open change. Apache's does so only after UPTODATE.
                 let is_promoted = state.has_open_change() && state.members.is_voter(server);
@@ -240,7 +242,7 @@ impl Leader {
                     synced_voters.insert(server);
                 }
             }
-            Stage::Broadcast { epoch } if zxid == epoch.start() => {
+            LeaderStep::Broadcast { epoch } if zxid == epoch.start() => {
                 learner.step = LearnerStep::Serving;
                 // From now on the shorter timeout applies, so it starts now.
                 learner.oldest_unacked = learner.oldest_unacked.map(|(zxid, _)| (zxid, cx.now.mono));

@@ -1,6 +1,6 @@
 //! The learners of a leader: how far each one is, and how it is brought up to date.
 
-use super::{Leader, Stage};
+use super::{Leader, LeaderStep};
 use crate::effect::{DropReason, Effect};
 use crate::error::Violation;
 use crate::id::{ConnId, Epoch, ServerId, Zxid};
@@ -97,7 +97,7 @@ impl Leader {
             return Presence::Absent;
         };
         match (learner.step, &self.stage) {
-            (LearnerStep::EpochAcked { .. }, Stage::Agreeing { promised, .. }) if !promised.contains(&server) => {
+            (LearnerStep::EpochAcked { .. }, LeaderStep::Agreeing { promised, .. }) if !promised.contains(&server) => {
                 Presence::PromisedElsewhere
             }
             (LearnerStep::Syncing, _) if learner.is_loading() => Presence::Loading,
@@ -121,8 +121,8 @@ impl Leader {
     /// leader is established this is the whole history, because a quorum's acknowledgements of NEWLEADER commit it.
     fn initial_history(&self, state: &PeerState) -> Option<(Epoch, Zxid)> {
         match self.stage {
-            Stage::Synchronization { epoch, .. } => Some((epoch, state.history.last())),
-            Stage::Broadcast { epoch } => Some((epoch, state.history.committed())),
+            LeaderStep::Synchronization { epoch, .. } => Some((epoch, state.history.last())),
+            LeaderStep::Broadcast { epoch } => Some((epoch, state.history.committed())),
             _ => None,
         }
     }
@@ -136,7 +136,7 @@ impl Leader {
         let LearnerStep::EpochAcked { last, promised_before } = learner.step else { return };
 
         // Apache's server waits `initLimit` for the history, but then only `syncLimit` for this leader's disk.
-        let writes_epoch = matches!(self.stage, Stage::Synchronization { lsn, .. } if state.synced < lsn);
+        let writes_epoch = matches!(self.stage, LeaderStep::Synchronization { lsn, .. } if state.synced < lsn);
         if writes_epoch && state.shows_no_identity(learner.server) {
             return;
         }
@@ -358,7 +358,7 @@ impl Leader {
         let is_long = |step| matches!(step, LearnerStep::FromDisk { .. } | LearnerStep::Syncing);
         let Some(learner) = self.learners.get_mut(&conn).filter(|learner| is_long(learner.step)) else { return };
         learner.heard = cx.now.mono;
-        if let Stage::Synchronization { .. } = self.stage
+        if let LeaderStep::Synchronization { .. } = self.stage
             && learner.votes
         {
             self.deadline = self.deadline.max(cx.now.mono + state.config.init_time());

@@ -41,9 +41,10 @@ use pings::Pings;
 #[derive(Clone, Debug)]
 #[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub struct Leader {
-    stage: Stage,
+    /// Checkpoints and the simulator's digests contain the name of this field, so it has to stay.
+    stage: LeaderStep,
     learners: BTreeMap<ConnId, LearnerConn>,
-    /// When the current stage times out (before broadcast).
+    /// When the current step times out (before broadcast).
     deadline: Instant,
     /// The voters that elected this leader (in discovery), in an earlier edition.
     supporters: Option<Supporters>,
@@ -69,7 +70,7 @@ pub struct Leader {
 
 #[derive(Clone, Debug)]
 #[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
-enum Stage {
+enum LeaderStep {
     /// Collecting the epochs that the other servers have accepted.
     Discovery { heard: BTreeMap<ServerId, Epoch> },
     /// The leader's own promise is being written to disk.
@@ -85,7 +86,7 @@ enum Stage {
 impl Leader {
     pub(super) fn new(state: &PeerState, now: Instant) -> Leader {
         Leader {
-            stage: Stage::Discovery { heard: BTreeMap::from([(state.config.id, state.accepted)]) },
+            stage: LeaderStep::Discovery { heard: BTreeMap::from([(state.config.id, state.accepted)]) },
             learners: BTreeMap::new(),
             deadline: now + state.discovery_time(),
             supporters: Supporters::as_earlier(state, now),
@@ -104,7 +105,7 @@ impl Leader {
     pub(super) fn resumed(state: &PeerState, learners: &[(ConnId, ServerId, Instant)], now: Instant) -> Leader {
         let (epoch, history) = (state.current, &state.history);
         let mut leader = Leader::new(state, now);
-        leader.stage = Stage::Broadcast { epoch };
+        leader.stage = LeaderStep::Broadcast { epoch };
         leader.last_proposed = history.last().max(epoch.start());
         leader.outstanding.extend(history.after(history.committed()).map(|entry| (entry.zxid, BTreeSet::new())));
 
@@ -121,26 +122,28 @@ impl Leader {
     /// The epoch, once the leader is established.
     pub fn established(&self) -> Option<Epoch> {
         match self.stage {
-            Stage::Broadcast { epoch } => Some(epoch),
+            LeaderStep::Broadcast { epoch } => Some(epoch),
             _ => None,
         }
     }
 
     pub(super) fn phase(&self) -> PhaseName {
         match self.stage {
-            Stage::Discovery { .. } | Stage::Promising { .. } | Stage::Agreeing { .. } => PhaseName::Discovery,
-            Stage::Synchronization { .. } => PhaseName::Synchronization,
-            Stage::Broadcast { .. } => PhaseName::Broadcast,
+            LeaderStep::Discovery { .. } | LeaderStep::Promising { .. } | LeaderStep::Agreeing { .. } => {
+                PhaseName::Discovery
+            }
+            LeaderStep::Synchronization { .. } => PhaseName::Synchronization,
+            LeaderStep::Broadcast { .. } => PhaseName::Broadcast,
         }
     }
 
     pub(super) fn epoch(&self, state: &PeerState) -> Epoch {
         match self.stage {
-            Stage::Discovery { .. } => state.current,
-            Stage::Promising { epoch, .. }
-            | Stage::Agreeing { epoch, .. }
-            | Stage::Synchronization { epoch, .. }
-            | Stage::Broadcast { epoch } => epoch,
+            LeaderStep::Discovery { .. } => state.current,
+            LeaderStep::Promising { epoch, .. }
+            | LeaderStep::Agreeing { epoch, .. }
+            | LeaderStep::Synchronization { epoch, .. }
+            | LeaderStep::Broadcast { epoch } => epoch,
         }
     }
 
@@ -186,7 +189,7 @@ impl Leader {
 
     pub(super) fn timers(&self, state: &PeerState) -> Vec<Timer> {
         let config = &state.config;
-        if !matches!(self.stage, Stage::Broadcast { .. }) {
+        if !matches!(self.stage, LeaderStep::Broadcast { .. }) {
             let whole = if self.phase() == PhaseName::Discovery { state.discovery_time() } else { config.init_time() };
             return alloc::vec![Timer { what: TimerKind::Join, at: self.deadline, whole }];
         }
@@ -210,8 +213,8 @@ impl Leader {
 
     pub(super) fn next_deadline(&self) -> (Instant, Deadline) {
         match (&self.stage, self.supporters.as_ref().map(Supporters::next_question)) {
-            (Stage::Broadcast { .. }, _) => (self.ping_at, Deadline::Tick),
-            (Stage::Discovery { .. }, Some(at)) if at < self.deadline => (at, Deadline::Notifications),
+            (LeaderStep::Broadcast { .. }, _) => (self.ping_at, Deadline::Tick),
+            (LeaderStep::Discovery { .. }, Some(at)) if at < self.deadline => (at, Deadline::Notifications),
             _ => (self.deadline, Deadline::Join),
         }
     }
@@ -222,7 +225,7 @@ impl Leader {
             // Nothing that this leader proposes now could be committed.
             _ if self.designated_leader.is_some() => None,
             // The last counter value is never proposed.
-            Stage::Broadcast { .. } => Some(self.last_proposed.next().filter(|z| z.counter() != u32::MAX)),
+            LeaderStep::Broadcast { .. } => Some(self.last_proposed.next().filter(|z| z.counter() != u32::MAX)),
             _ => None,
         }
     }
@@ -276,10 +279,10 @@ impl Leader {
     /// server, the member can't join until the leader changes for another reason.)
     fn is_superseded_by(&self, promised: Epoch) -> bool {
         match &self.stage {
-            Stage::Discovery { .. } | Stage::Promising { .. } => false,
-            Stage::Agreeing { epoch, .. } | Stage::Synchronization { epoch, .. } | Stage::Broadcast { epoch } => {
-                promised > *epoch
-            }
+            LeaderStep::Discovery { .. } | LeaderStep::Promising { .. } => false,
+            LeaderStep::Agreeing { epoch, .. }
+            | LeaderStep::Synchronization { epoch, .. }
+            | LeaderStep::Broadcast { epoch } => promised > *epoch,
         }
     }
 
@@ -375,11 +378,11 @@ impl Leader {
     /// Stands down if this leader can't make progress, so that the others can elect one that can. Otherwise it pings.
     pub(super) fn on_tick(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) -> RoleOutcome {
         let now = cx.now.mono;
-        if !matches!(self.stage, Stage::Broadcast { .. }) {
+        if !matches!(self.stage, LeaderStep::Broadcast { .. }) {
             if now < self.deadline {
                 return Ok(());
             }
-            if matches!(self.stage, Stage::Promising { .. } | Stage::Agreeing { .. }) {
+            if matches!(self.stage, LeaderStep::Promising { .. } | LeaderStep::Agreeing { .. }) {
                 state.slow_discoveries = state.slow_discoveries.saturating_add(1);
             }
             return Err(StandDown::NoQuorumInTime);
