@@ -1,7 +1,9 @@
 //! The simulated world as the lab uses it: commands and their errors, single steps, and views.
 
 use zebu_core::id::ServerId;
+use zebu_core::scenario::Setup;
 use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::deployment::Preset;
 use zebu_core::sim::spec::{StartMode, WorldSpec};
 use zebu_core::sim::view::DisplayState;
 use zebu_core::sim::{CommandError, World};
@@ -176,4 +178,16 @@ fn a_failing_disk_stops_only_its_server() {
     world.command(&Command::Restart { server: s(1) }).unwrap();
     world.run_until(after(8000));
     assert!(world.is_agreed(), "{}", world.summary());
+}
+
+#[test]
+fn a_world_has_the_server_ids_of_its_deployment() {
+    let ids = [s(10), s(20), s(30)];
+    let mut deployment = Preset::OneSite.deployment();
+    for (server, id) in deployment.servers.iter_mut().zip(ids) {
+        server.id = id;
+    }
+
+    let world = Setup::default().with_deployment(deployment).unwrap().world();
+    assert_eq!(world.server_ids(), ids);
 }

@@ -99,8 +99,10 @@ impl AnyWorld {
 
     /// The servers' ids in order.
     pub fn server_ids(&self) -> Vec<ServerId> {
-        let spec = self.spec();
-        (1..=i64::from(spec.servers) + i64::from(spec.observers)).map(ServerId).collect()
+        match self {
+            AnyWorld::ZooKeeper(world) => world.server_ids().collect(),
+            AnyWorld::Compared(world) => world.processes.iter().map(|process| process.id).collect(),
+        }
     }
 
     /// The events since the last call.
