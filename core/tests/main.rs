@@ -2,6 +2,7 @@
 
 mod apache_bytes;
 mod codec_properties;
+mod conversions;
 mod elections;
 mod failures;
 mod faults;

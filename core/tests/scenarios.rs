@@ -7,6 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use zebu_core::compare::AnyWorld;
+use zebu_core::edition::Edition;
 use zebu_core::id::ServerId;
 use zebu_core::scenario::{Extras, Player, Progress, Run, Scenario, Step, StepAction, Text};
 use zebu_core::sim::command::Command;
@@ -184,7 +185,7 @@ fn an_error_in_a_scenario_names_the_step() {
 }
 
 #[test]
-fn a_program_can_still_play_a_scenario_that_was_written_for_earlier_rules() {
+fn a_scenario_for_earlier_rules_still_passes_and_the_player_says_so() {
     let steps = serde_json::json!([
         { "do": { "press": { "restart": "1,2" } } },
         { "do": { "run": { "ms": 1500 } } },
@@ -197,8 +198,22 @@ fn a_program_can_still_play_a_scenario_that_was_written_for_earlier_rules() {
     let file = serde_json::json!({ "name": "old", "title": title, "world": world, "steps": steps });
     let scenario: Scenario = serde_json::from_value(file).unwrap();
 
+    let error = Player::of(scenario.clone().into()).run_to_end().unwrap_err();
     assert!(Player::with_extras(scenario.clone(), Extras::default()).run_to_end().is_err());
-    assert_eq!(Player::new(scenario).run_to_end(), Ok(()));
+
+    let mut player = Player::new(scenario);
+    assert_eq!(player.run_to_end(), Ok(()));
+    let earlier = player.earlier_rules().unwrap();
+    assert_eq!((earlier.edition, &earlier.error), (Edition::Second, &error));
+}
+
+#[test]
+fn a_scenario_that_passes_today_needs_no_earlier_rules() {
+    let scenario = scenarios().into_iter().find(|scenario| scenario.name == "leader-crash").unwrap();
+    let mut player = Player::new(scenario);
+
+    assert_eq!(player.run_to_end(), Ok(()));
+    assert_eq!(player.earlier_rules(), None);
 }
 
 /// After going back to a checkpoint, the same events lead to the same state.

@@ -1,5 +1,7 @@
 //! A run up to the step before its failure, in the format of the lab's links and files.
 
+#![allow(deprecated)]
+
 use crate::scenario::{Player, Progress, Scenario};
 use crate::sim::sweep::{self, Sweep};
 use crate::sim::{World, WorldSpec};

@@ -1,5 +1,8 @@
 //! Scenarios as data: commands, conditions to wait for, and expectations. The same file is a scenario in the lab and a
 //! native test.
+//!
+//! A [`Run`] holds a scenario, and [`Player::of`] plays it. [`Scenario`] and [`Extras`] are older types that hold less.
+//! They convert with [`Run::from_parts`] and [`Run::to_parts`].
 
 mod anchor;
 mod anchoring;
@@ -20,9 +23,9 @@ pub use anchor::Anchor;
 pub use condition::Condition;
 pub use fault::{FaultAction, MessageChoice};
 pub use locator::{Locator, Moves};
-pub use player::{Player, Progress, ScenarioError};
+pub use player::{EarlierRules, Player, Progress, ScenarioError};
 pub use recipes::{ClientAction, RecipeCondition};
-pub use released::{Extras, Scenario, Step, StepAction};
+pub use released::{ConversionError, Extras, Scenario, Step, StepAction};
 #[doc(hidden)]
 pub use renamed::*;
 pub use run::{Run, RunAction, RunStep};

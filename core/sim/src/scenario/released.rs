@@ -6,7 +6,7 @@ use crate::scenario::setup::Setup;
 use crate::scenario::{Action, Challenge, Condition, Question, Selector, Text, Textbook};
 use crate::sim::command::Command;
 use crate::sim::deployment::{Deployment, DeploymentError};
-use crate::sim::timed_fault::{FaultChange, FaultCommand};
+use crate::sim::timed_fault::{FaultChange, FaultCommand, TimedFault};
 use crate::sim::{PublishedBug, WorldSpec};
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -184,38 +184,105 @@ impl From<Scenario> for Run {
     }
 }
 
+/// The part of a [`Run`] that a [`Scenario`] and its [`Extras`] can't express. Steps count from 1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ConversionError {
+    /// What the disks contain at first.
+    InitialState,
+    /// That clients stay on their side of a partition.
+    StayingClients,
+    /// A failure that [`TimedFault`] doesn't have, such as a full disk.
+    Fault { step: usize },
+    /// The picture of a passage.
+    Picture { step: usize },
+    /// The anchor of a step that counts events.
+    Anchor { step: usize },
+}
+
+impl fmt::Display for ConversionError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a `Scenario` can't express ")?;
+        match self {
+            ConversionError::InitialState => f.write_str("an initial state"),
+            ConversionError::StayingClients => f.write_str("that clients stay on their side of a partition"),
+            ConversionError::Fault { step } => write!(f, "the fault of step {step}"),
+            ConversionError::Picture { step } => write!(f, "the picture of step {step}"),
+            ConversionError::Anchor { step } => write!(f, "the anchor of step {step}"),
+        }
+    }
+}
+impl core::error::Error for ConversionError {}
+
 impl Run {
-    /// The run of a scenario with its extras.
-    pub fn from_parts(Scenario { name, title, about, world, challenge, steps }: Scenario, extras: &Extras) -> Run {
-        let step = |(index, Step { note, predict, textbook, what })| {
-            let fault = extras.fault_step(index).filter(|_| matches!(what, StepAction::Events(_)));
-            let what = fault.cloned().map_or_else(|| RunAction::from(what), |fault| FaultChange::from(fault).into());
-            RunStep { note, predict, textbook, ..what.into() }
-        };
-        let steps = steps.into_iter().enumerate().map(step).collect();
-        Run::new(extras.setup(world)).named(name, title, about).with_challenge(challenge).with_steps(steps)
+    /// The run of a scenario with its extras. A timed fault counts only in the place of a step that counts events.
+    pub fn from_parts(scenario: Scenario, extras: &Extras) -> Run {
+        let mut steps = Vec::new();
+        for (index, Step { note, predict, textbook, what }) in scenario.steps.into_iter().enumerate() {
+            let what = match (what, extras.fault_step(index)) {
+                (StepAction::Events(_), Some(fault)) => RunAction::from(FaultChange::from(fault.clone())),
+                (what, _) => RunAction::from(what),
+            };
+            steps.push(RunStep { note, predict, textbook, ..what.into() });
+        }
+
+        Run::new(extras.setup(scenario.world))
+            .named(scenario.name, scenario.title, scenario.about)
+            .with_challenge(scenario.challenge)
+            .with_steps(steps)
     }
 
-    /// The reverse of [`Run::from_parts`], without pictures and anchors.
-    pub(super) fn to_parts(&self) -> (Scenario, Extras) {
-        let step =
-            |RunStep { note, predict, textbook, what, .. }| Step { note, predict, textbook, what: released(what) };
+    /// The reverse of [`Run::from_parts`].
+    ///
+    /// # Errors
+    /// The first part of the run that would be lost.
+    pub fn to_parts(&self) -> Result<(Scenario, Extras), ConversionError> {
+        if self.setup().initial_state().is_some() {
+            return Err(ConversionError::InitialState);
+        }
+        if self.setup().clients_stay() {
+            return Err(ConversionError::StayingClients);
+        }
+
+        for (step, RunStep { show, anchor, what, .. }) in (1..).zip(self.steps()) {
+            if let RunAction::Inject(fault) = what
+                && TimedFault::exactly(fault).is_none()
+            {
+                return Err(ConversionError::Fault { step });
+            }
+            if show.is_some() {
+                return Err(ConversionError::Picture { step });
+            }
+            if anchor.is_some() {
+                return Err(ConversionError::Anchor { step });
+            }
+        }
+        Ok(self.to_parts_lossy())
+    }
+
+    /// Like [`Run::to_parts`], for released methods that can't fail.
+    pub(super) fn to_parts_lossy(&self) -> (Scenario, Extras) {
+        let mut steps = Vec::new();
+        let mut fault_steps = Vec::new();
+        for (index, RunStep { note, predict, textbook, what, .. }) in self.steps().iter().cloned().enumerate() {
+            // Later steps name a fault by its index, so none may be left out.
+            if let Some(change) = what.fault_change() {
+                fault_steps.push((index, FaultCommand::nearest(change)));
+            }
+            steps.push(Step { note, predict, textbook, what: released(what) });
+        }
+
+        let setup = self.setup();
         let scenario = Scenario {
             name: self.name().into(),
             title: self.title().clone(),
             about: self.about().clone(),
-            world: self.setup().spec().clone(),
+            world: setup.spec().clone(),
             challenge: self.challenge().cloned(),
-            steps: self.steps().iter().cloned().map(step).collect(),
+            steps,
         };
-
-        let faults = self
-            .steps()
-            .iter()
-            .enumerate()
-            .filter_map(|(index, step)| Some((index, FaultCommand::nearest(step.what.fault_change()?))));
-        let (deployment, setup) = (self.setup().deployment().cloned(), self.setup());
-        (scenario, Extras { deployment, fault_steps: faults.collect(), bug: setup.bug(), edition: setup.edition() })
+        let deployment = setup.deployment().cloned();
+        (scenario, Extras { deployment, fault_steps, bug: setup.bug(), edition: setup.edition() })
     }
 }
 
@@ -242,6 +309,7 @@ fn released(action: RunAction) -> StepAction {
         RunAction::Press(action) => StepAction::Command(action),
         RunAction::Events(count) => StepAction::Events(count),
         RunAction::Give(command) => StepAction::ExactCommand(command),
+        // `Extras::fault_steps` promises this placeholder.
         RunAction::Inject(_) | RunAction::EndFault(_) => StepAction::Events(0),
     }
 }

@@ -53,11 +53,12 @@ pub enum RunAction {
     Expect(Condition),
     /// Give a server a name, so that later steps can refer to it as `$name`, whatever its role is then.
     Remember { name: String, server: Selector },
-    /// Give commands to servers that are chosen by their role.
+    /// Give commands to servers that are chosen by their role, such as "kill the leader". Files call this `press`, like
+    /// a button of the lab.
     Press(Action),
     /// Run this number of events.
     Events(u32),
-    /// Give exactly this command.
+    /// Give exactly this command, which names servers by their ids. Recorded and reduced runs use it.
     Give(Command),
     /// Schedule a fault with a duration.
     Inject(FaultSpec),

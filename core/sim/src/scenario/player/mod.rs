@@ -1,9 +1,15 @@
-//! Runs a scenario, one event or one step at a time.
+//! Plays a [`Run`], one event or one step at a time.
+
+mod released;
+mod roles;
+
+pub use released::EarlierRules;
 
 use crate::compare::AnyWorld;
 use crate::scenario::facts::Facts;
-use crate::scenario::{Action, Condition, Extras, Run, RunAction, Scenario, Selector};
+use crate::scenario::{Action, Condition, Run, RunAction, Selector};
 use crate::sim::command::Command;
+use crate::sim::timed_fault::FaultChange;
 use crate::sim::trace::{TraceEvent, TraceRecord};
 use crate::sim::view::Place;
 use crate::sim::{Stepped, WorldSpec};
@@ -13,7 +19,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
 use core::time::Duration;
-use zebu_protocol::edition::Edition;
+use released::LazyParts;
+use roles::Roles;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::protocol_event::ProtocolEvent;
 use zebu_protocol::state_hash::StateHash;
@@ -54,8 +61,7 @@ pub enum Progress {
 #[derive(Clone)]
 pub struct Player {
     run: Arc<Run>,
-    /// The same run, for [`Player::scenario`] and [`Player::extras`].
-    parts: Arc<(Scenario, Extras)>,
+    parts: LazyParts,
     world: AnyWorld,
     position: usize,
     /// When the current step began, if it has.
@@ -67,20 +73,10 @@ pub struct Player {
     digest: StateHash,
     /// Nothing names an edition, and nothing has happened yet.
     may_change_edition: bool,
+    earlier_rules: Option<EarlierRules>,
 }
 
 impl Player {
-    /// Starts at the beginning of the scenario.
-    pub fn new(scenario: Scenario) -> Player {
-        Player { may_change_edition: true, ..Player::with_extras(scenario, Extras::default()) }
-    }
-
-    /// Like [`Player::new`], for a scenario with a deployment or timed faults.
-    pub fn with_extras(scenario: Scenario, extras: Extras) -> Player {
-        let player = Player::of(Run::from_parts(scenario.clone(), &extras));
-        Player { parts: Arc::new((scenario, extras)), ..player }
-    }
-
     /// Starts at the beginning of a run.
     pub fn of(run: Run) -> Player {
         let mut world = run.setup().clone().with_spec(WorldSpec { trace: true, ..run.setup().spec().clone() }).world();
@@ -92,7 +88,7 @@ impl Player {
 
         Player {
             world,
-            parts: Arc::new(run.to_parts()),
+            parts: LazyParts::default(),
             run: Arc::new(run),
             position: 0,
             began: None,
@@ -101,6 +97,7 @@ impl Player {
             records: Vec::new(),
             digest: StateHash::new(),
             may_change_edition: false,
+            earlier_rules: None,
         }
     }
 
@@ -111,16 +108,6 @@ impl Player {
 
     pub(super) fn run_and_world(&mut self) -> (&mut Run, &AnyWorld) {
         (Arc::make_mut(&mut self.run), &self.world)
-    }
-
-    /// The run as a scenario.
-    pub fn scenario(&self) -> &Scenario {
-        &self.parts.0
-    }
-
-    /// What the scenario has besides.
-    pub fn extras(&self) -> &Extras {
-        &self.parts.1
     }
 
     /// The world.
@@ -157,49 +144,87 @@ impl Player {
     pub fn advance(&mut self) -> Result<Progress, ScenarioError> {
         let run = self.run.clone();
         let Some(step) = run.steps().get(self.position) else { return Ok(Progress::Finished) };
-        let progress = self.carry_out(&step.what)?;
+        let stepped = self.carry_out(&step.what)?;
         self.collect();
 
-        Ok(progress.unwrap_or_else(|| {
-            (self.began, self.events) = (None, 0);
-            self.position += 1;
-            Progress::StepDone(self.position - 1)
-        }))
+        Ok(match stepped {
+            Some(stepped) => Progress::Event(stepped),
+            None => self.finish_step(),
+        })
     }
 
-    /// Goes on with an action. `None` if that has completed it.
-    fn carry_out(&mut self, action: &RunAction) -> Result<Option<Progress>, ScenarioError> {
+    fn finish_step(&mut self) -> Progress {
+        let done = self.position;
+        self.position += 1;
+        self.began = None;
+        self.events = 0;
+        Progress::StepDone(done)
+    }
+
+    /// Goes on with an action. Returns the event that this took, or `None` if the action is complete.
+    fn carry_out(&mut self, action: &RunAction) -> Result<Option<Stepped>, ScenarioError> {
         let began = *self.began.get_or_insert(self.world.now());
-        let after = |ms: &u32| began + Duration::from_millis((*ms).into());
 
         match action {
-            RunAction::Run { ms } => return Ok(self.event_until(after(ms))),
-            RunAction::Events(count) if self.events < *count => {
-                let stepped =
-                    self.world.step().ok_or_else(|| self.error("the simulation has no more events".into()))?;
-                self.events += 1;
-                return Ok(Some(Progress::Event(stepped)));
-            }
-            // While it waits, a selector may match nothing yet.
-            RunAction::Until { condition, within_ms } if self.holds(condition) != Ok(true) => {
-                let late = |player: &mut Player| player.unmet(condition, format!("not reached within {within_ms} ms"));
-                return self.event_until(after(within_ms)).map(Some).ok_or_else(|| late(self));
-            }
-            RunAction::Expect(condition) if !self.holds(condition)? => {
-                return Err(self.unmet(condition, "does not hold".into()));
-            }
+            RunAction::Run { ms } => return Ok(self.event_within(began, *ms)),
+            RunAction::Events(count) => return self.count_event(*count),
+            RunAction::Until { condition, within_ms } => return self.wait_for(condition, began, *within_ms),
 
-            RunAction::Events(_) => {}
-            RunAction::Until { condition, .. } | RunAction::Expect(condition) => self.note(condition, true),
+            RunAction::Expect(condition) => self.expect(condition)?,
             RunAction::Remember { name, server } => self.remember(name, server)?,
             RunAction::Give(command) => self.give(command)?,
-            RunAction::Press(action) => self.commands(action)?.iter().try_for_each(|command| self.give(command))?,
-            RunAction::Inject(_) | RunAction::EndFault(_) => {
-                let result = action.fault_change().map_or(Ok(()), |change| self.world.change_faults(&change));
-                result.map_err(|error| self.error(error.to_string()))?;
-            }
+            RunAction::Press(action) => self.give_by_role(action)?,
+            RunAction::Inject(fault) => self.change_faults(&FaultChange::Inject(fault.clone()))?,
+            RunAction::EndFault(index) => self.change_faults(&FaultChange::EndFault(*index))?,
         }
         Ok(None)
+    }
+
+    fn count_event(&mut self, count: u32) -> Result<Option<Stepped>, ScenarioError> {
+        if self.events >= count {
+            return Ok(None);
+        }
+
+        let stepped = self.world.step().ok_or_else(|| self.error("the simulation has no more events".into()))?;
+        self.events += 1;
+        Ok(Some(stepped))
+    }
+
+    fn wait_for(&mut self, condition: &Condition, began: Instant, ms: u32) -> Result<Option<Stepped>, ScenarioError> {
+        // An error doesn't end the wait: a selector may match nothing yet.
+        if self.holds(condition) == Ok(true) {
+            self.note(condition, true);
+            return Ok(None);
+        }
+
+        match self.event_within(began, ms) {
+            Some(stepped) => Ok(Some(stepped)),
+            None => Err(self.unmet(condition, format!("not reached within {ms} ms"))),
+        }
+    }
+
+    fn expect(&mut self, condition: &Condition) -> Result<(), ScenarioError> {
+        if !self.holds(condition)? {
+            return Err(self.unmet(condition, "does not hold".into()));
+        }
+
+        self.note(condition, true);
+        Ok(())
+    }
+
+    fn change_faults(&mut self, change: &FaultChange) -> Result<(), ScenarioError> {
+        self.world.change_faults(change).map_err(|error| self.error(error.to_string()))
+    }
+
+    fn give_by_role(&mut self, action: &Action) -> Result<(), ScenarioError> {
+        // All servers are chosen first, because a command may change their roles.
+        let roles = Roles { world: &self.world, facts: &self.facts };
+        let commands = roles.commands(action).map_err(|why| self.error(why))?;
+
+        for command in &commands {
+            self.give(command)?;
+        }
+        Ok(())
     }
 
     fn give(&mut self, command: &Command) -> Result<(), ScenarioError> {
@@ -217,26 +242,19 @@ impl Player {
 
     /// Runs to the end.
     ///
-    /// A scenario in [`Player::new`] may have been written for an earlier release. If it fails with the present rules
-    /// but breaks no invariant, and passes with earlier ones, then that run counts. [`Player::extras`] has its edition.
+    /// A player from [`Player::of`] keeps to the rules of its run. One from [`Player::new`] may pass with
+    /// [earlier rules](Player::earlier_rules) instead.
     ///
     /// # Errors
     /// Like [`Player::advance`].
     pub fn run_to_end(&mut self) -> Result<(), ScenarioError> {
         let may_repeat = self.may_change_edition && self.position == 0 && self.began.is_none();
-        let result = self.run_remaining_steps();
-        if result.is_ok() || !may_repeat || self.world.violated().is_some() {
-            return result;
-        }
 
-        for edition in Edition::candidates_for_unnamed() {
-            let mut earlier = Player::with_extras(self.scenario().clone(), Extras::default().in_edition(edition));
-            if earlier.run_remaining_steps().is_ok() {
-                *self = earlier;
-                return Ok(());
-            }
+        match self.run_remaining_steps() {
+            // Other rules must not hide a violated invariant.
+            Err(error) if may_repeat && self.world.violated().is_none() => self.repeat_with_earlier_rules(error),
+            result => result,
         }
-        result
     }
 
     fn run_remaining_steps(&mut self) -> Result<(), ScenarioError> {
@@ -244,13 +262,14 @@ impl Player {
         Ok(())
     }
 
-    /// Executes an event that is due up to `end`; `None` if no event is due.
-    fn event_until(&mut self, end: Instant) -> Option<Progress> {
+    /// Executes an event that is due within `ms` of `began`. If there is none, the rest of that time passes.
+    fn event_within(&mut self, began: Instant, ms: u32) -> Option<Stepped> {
+        let end = began + Duration::from_millis(ms.into());
         let stepped = self.world.step_within(Some(end));
         if stepped.is_none() {
             self.world.run_until(end);
         }
-        stepped.map(Progress::Event)
+        stepped
     }
 
     fn holds(&mut self, condition: &Condition) -> Result<bool, ScenarioError> {
@@ -311,60 +330,5 @@ impl Player {
         }
         self.digest.value(&record);
         self.records.push(record);
-    }
-
-    fn commands(&self, action: &Action) -> Result<Vec<Command>, ScenarioError> {
-        let each = |selector: &Selector, f: &dyn Fn(ServerId) -> Command| -> Result<Vec<Command>, ScenarioError> {
-            Ok(self.resolve(selector)?.into_iter().map(f).collect())
-        };
-        let pairs = |from: &Selector, to: &Selector, f: &dyn Fn(ServerId, ServerId) -> Command| {
-            let (from, to) = (self.resolve(from)?, self.resolve(to)?);
-            let mut commands = Vec::new();
-            for a in &from {
-                commands.extend(to.iter().filter(|b| *b != a).map(|b| f(*a, *b)));
-            }
-            Ok::<_, ScenarioError>(commands)
-        };
-        let one = |selector: &Selector| {
-            let found = self.resolve(selector)?;
-            found.first().copied().ok_or_else(|| self.error(format!("\"{selector}\" matches no server")))
-        };
-        Ok(match action {
-            Action::Kill(s) => each(s, &|server| Command::Kill { server })?,
-            Action::Restart(s) => each(s, &|server| Command::Restart { server })?,
-            Action::Pause(s) => each(s, &|server| Command::Pause { server })?,
-            Action::Resume(s) => each(s, &|server| Command::Resume { server })?,
-            Action::Cut { from, to, both } => pairs(from, to, &|from, to| Command::Cut { from, to, both: *both })?,
-            Action::Heal { from, to, both } => pairs(from, to, &|from, to| Command::Heal { from, to, both: *both })?,
-            Action::Partition(groups) => {
-                let groups = groups.iter().map(|g| self.resolve(g)).collect::<Result<Vec<_>, _>>()?;
-                alloc::vec![Command::Partition { groups }]
-            }
-            Action::HealAll => alloc::vec![Command::HealAll],
-            Action::Delay { from, to, ms } => pairs(from, to, &|from, to| Command::Delay { from, to, millis: *ms })?,
-            Action::DiskDelay { server, ms } => each(server, &|server| Command::DiskDelay { server, millis: *ms })?,
-            Action::DiskFail(s) => each(s, &|server| Command::DiskFail { server })?,
-            Action::Damage { server, what } => each(server, &|server| Command::Damage { server, what: *what })?,
-            Action::Connect { client, server } => {
-                alloc::vec![Command::Connect { client: client.0, server: one(server)? }]
-            }
-            Action::Ask { client, line, via } => {
-                let via = via.as_ref().map(one).transpose()?;
-                alloc::vec![Command::Ask { client: client.0, line: line.clone(), via }]
-            }
-            Action::CloseSession(client) => alloc::vec![Command::CloseSession { client: client.0 }],
-            Action::KillClient(client) => alloc::vec![Command::KillClient { client: client.0 }],
-            Action::Break(rule) => alloc::vec![Command::Break { rule: *rule }],
-            Action::Operate { server, what } => {
-                each(server, &|server| Command::Operate { server, what: what.clone() })?
-            }
-            Action::Client(action) => action.commands(),
-            Action::Fault(fault) => fault
-                .faults(&self.world, &|selector| self.facts.resolve(selector, &self.world.view()))
-                .map_err(|why| self.error(why))?
-                .into_iter()
-                .map(Command::Fault)
-                .collect(),
-        })
     }
 }
