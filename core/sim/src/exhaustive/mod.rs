@@ -24,7 +24,7 @@ mod state;
 #[cfg(test)]
 mod tests;
 
-use crate::scenario::Scenario;
+use crate::scenario::{Run, Scenario};
 use crate::sim::PublishedBug;
 use crate::sim::command::Port;
 use crate::sim::rule::Rule;
@@ -130,7 +130,16 @@ pub struct Counterexample {
     /// The events of the run.
     pub moves: Vec<Move>,
     /// The same run for the lab. `None` if the simulator's own checks don't confirm the violation.
+    pub run: Option<Run>,
+    /// [`Counterexample::run`] in the older type.
     pub scenario: Option<Scenario>,
+}
+
+impl Counterexample {
+    fn new(Violation { rule, why }: Violation, moves: Vec<Move>, run: Option<Run>) -> Counterexample {
+        let parts = run.as_ref().map(|run| run.to_parts().expect("a replay has only commands, waits and conditions"));
+        Counterexample { rule, why, moves, run, scenario: parts.map(|(scenario, _)| scenario) }
+    }
 }
 
 /// The options of the servers, and of the world that repeats a run. No time passes in it.
@@ -145,7 +154,7 @@ pub fn search(bounds: Bounds, broken: Option<BrokenRule>, progress: &mut dyn FnM
     search_with(bounds, broken, None, progress)
 }
 
-/// Searches the recoveries for a write that a published bug loses. The counterexample has no scenario.
+/// Searches the recoveries for a write that a published bug loses. The counterexample has no run for the lab.
 pub fn search_for_loss(bug: PublishedBug, progress: &mut dyn FnMut(u64)) -> Report {
     search_with(Bounds::RECOVERY, None, Some(bug), progress)
 }
@@ -179,17 +188,19 @@ fn search_with(
             for (choice, step) in (0..).zip(steps(&state, bounds, &machines)) {
                 let mut next = state.clone();
                 last_moves.clear();
-                if let Err(Violation { rule, why }) = next.take(step, &mut machines, &mut last_moves) {
+                if let Err(violation) = next.take(step, &mut machines, &mut last_moves) {
                     let mut moves = seen.path(number, first, bounds, &mut machines);
                     moves.extend(last_moves);
-                    let scenario = if bug.is_none() { replay::scenario(spec(broken), &opening, &moves) } else { None };
-                    return Report { counterexample: Some(Counterexample { rule, why, moves, scenario }), ..report };
+                    let run = if bug.is_none() { replay::confirmed_run(spec(broken), &opening, &moves) } else { None };
+                    return Report { counterexample: Some(Counterexample::new(violation, moves, run)), ..report };
                 }
 
                 if next.is_within(bounds, &machines) && seen.insert(&next, number, choice) {
                     report.states += 1;
                     report.last_epoch = report.last_epoch.max(next.last_epoch());
-                    level.extend((!is_last).then_some(next));
+                    if !is_last {
+                        level.push(next);
+                    }
                 }
             }
             if number % 100_000 == 0 {

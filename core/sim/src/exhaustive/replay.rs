@@ -1,7 +1,8 @@
-//! Turns the moves of a search into a scenario, in which the simulator checks them again.
+//! Turns the moves of a search into a run, in which the simulator checks them again.
 
 use super::Move;
-use crate::scenario::{Condition, Player, Scenario, Step, StepAction, Text};
+use super::state::SERVERS;
+use crate::scenario::{Condition, Player, Run, RunAction, RunStep, Setup, Text};
 use crate::sim::command::{ClientId, Command, DiskDamage, Operation};
 use crate::sim::fault::{Fault, TimerAct};
 use crate::sim::spec::WorldSpec;
@@ -12,37 +13,44 @@ use zebu_protocol::id::ServerId;
 const CLIENT: ClientId = ClientId(0);
 
 /// Executes what is due, without letting time pass.
-const SETTLE: StepAction = StepAction::Run { ms: 0 };
+const SETTLE: RunAction = RunAction::Run { ms: 0 };
 
 /// The `opening` leads to the state in which the search began. `None` unless the simulator finds a violation too.
-pub(super) fn scenario(world: WorldSpec, opening: &[Move], moves: &[Move]) -> Option<Scenario> {
-    let mut scenario = script(world, opening, moves);
-    let mut player = Player::new(scenario.clone());
+pub(super) fn confirmed_run(spec: WorldSpec, opening: &[Move], moves: &[Move]) -> Option<Run> {
+    let run = run(spec, opening, moves);
+    let mut player = Player::of(run.clone());
     player.run_to_end().ok()?;
 
-    let broken = player.world().view().checks.into_iter().find(|check| check.broken.is_some())?;
-    scenario.steps.push(step(StepAction::Expect(Condition::Broken(broken.name.to_string()))));
-    Some(scenario)
+    let violated = player.world().view().checks.into_iter().find(|check| check.broken.is_some())?;
+    let mut steps = run.steps().to_vec();
+    steps.push(RunAction::Expect(Condition::Broken(violated.name.to_string())).into());
+    Some(run.with_steps(steps))
 }
 
-pub(super) fn script(world: WorldSpec, opening: &[Move], moves: &[Move]) -> Scenario {
-    let stepwise = (1..=3).map(|id| operate(ServerId(id), Operation::Stepwise));
-    let actions = stepwise.chain([SETTLE]).chain(opening.iter().flat_map(|step| actions(*step)));
-    let mut steps: Vec<_> = actions.map(step).collect();
+/// Each of the `moves` is a passage. The `opening` has no captions.
+pub(super) fn run(spec: WorldSpec, opening: &[Move], moves: &[Move]) -> Run {
+    let mut steps: Vec<RunStep> = Vec::new();
+    for server in SERVERS {
+        steps.push(operate(server, Operation::Stepwise).into());
+    }
+    steps.push(SETTLE.into());
 
+    for event in opening {
+        steps.extend(actions(*event).into_iter().map(RunStep::from));
+    }
     for event in moves {
         let first = steps.len();
-        steps.extend(self::actions(*event).into_iter().map(step));
+        steps.extend(actions(*event).into_iter().map(RunStep::from));
         steps[first].note = Some(caption(*event));
     }
 
     let title =
         Text { en: "A counterexample of the exhaustive search".into(), zh: "穷举搜索找到的反例".into() };
-    Scenario { name: "counterexample".into(), title, about: Text::default(), world, challenge: None, steps }
+    Run::new(Setup::new(spec)).named("counterexample".into(), title, Text::default()).with_steps(steps)
 }
 
-fn actions(event: Move) -> Vec<StepAction> {
-    let give = StepAction::ExactCommand;
+fn actions(event: Move) -> Vec<RunAction> {
+    let give = RunAction::Give;
     let mut actions = match event {
         Move::Deliver(from, to, port) => Vec::from([operate(to, Operation::Receive { from, port })]),
         Move::Sync(server) => Vec::from([operate(server, Operation::Sync)]),
@@ -85,10 +93,6 @@ fn caption(event: Move) -> Text {
     Text { en: event.to_string(), zh }
 }
 
-fn operate(server: ServerId, what: Operation) -> StepAction {
-    StepAction::ExactCommand(Command::Operate { server, what })
-}
-
-fn step(what: StepAction) -> Step {
-    Step { note: None, predict: None, textbook: None, what }
+fn operate(server: ServerId, what: Operation) -> RunAction {
+    RunAction::Give(Command::Operate { server, what })
 }

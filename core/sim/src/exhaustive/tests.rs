@@ -23,8 +23,9 @@ fn each_broken_rule_without_a_reconfiguration_has_a_counterexample_that_the_simu
         let bounds = Bounds::SMALL.iter().find(|bounds| bounds.start == start).unwrap();
         let found = search(*bounds, Some(broken), &mut |_| {}).counterexample.unwrap();
         assert_eq!(found.rule, rule);
+        assert_eq!(found.scenario.map(Run::from), found.run);
 
-        let mut player = Player::new(found.scenario.unwrap());
+        let mut player = Player::of(found.run.unwrap());
         player.run_to_end().unwrap();
         assert_eq!(player.world().violated().map(|(text, _)| text), Some(rule.text()));
     }
@@ -41,7 +42,7 @@ fn the_published_bugs_of_recovery_lose_a_write() {
 #[test]
 fn the_simulator_confirms_a_counterexample_of_the_recoveries() {
     let found = search(Bounds::RECOVERY, Some(BrokenRule::AckBeforeSync), &mut |_| {}).counterexample.unwrap();
-    assert!(found.scenario.is_some(), "{found:?}");
+    assert!(found.run.is_some(), "{found:?}");
 }
 
 /// So any counterexample opens in the lab. These runs go far beyond the bounds of a search.
@@ -65,7 +66,9 @@ fn the_simulator_reaches_the_same_states_by_the_same_moves() {
         let bounds = Bounds { start, timeouts: 3, round: 5, events: None };
         let ((mut state, opening), mut rng, mut moves) =
             (State::first(start, &mut machines), Rng::new(seed), Vec::new());
-        while let Some(step) = rng.pick(&state.moves(bounds, &machines)).copied().filter(|_| moves.len() < 80) {
+        while let Some(step) = rng.pick(&state.moves(bounds, &machines)).copied()
+            && moves.len() < 80
+        {
             let is_rare = matches!(step, Move::Crash(_) | Move::Cut(..) | Move::Timeout(_));
             if !is_rare || rng.below(8) == 0 {
                 moves.push(step);
@@ -73,7 +76,7 @@ fn the_simulator_reaches_the_same_states_by_the_same_moves() {
             }
         }
 
-        let mut player = Player::new(replay::script(spec(None), &opening, &moves));
+        let mut player = Player::of(replay::run(spec(None), &opening, &moves));
         assert_eq!((player.run_to_end(), player.world().violated()), (Ok(()), None), "seed {seed}: {moves:?}");
         let AnyWorld::ZooKeeper(world) = player.world() else { panic!("another protocol") };
         for server in (1..=3).map(ServerId) {

@@ -1,8 +1,8 @@
-//! The result of a search, and its scenario.
+//! The result of a search, and the run that repeats it.
 
 use super::plan::{Plan, is_fault};
-use super::words;
-use crate::scenario::{ClientName, Condition, Extras, Scenario, Step, StepAction, Text};
+use super::texts;
+use crate::scenario::{ClientName, Condition, Extras, Run, RunAction, RunStep, Scenario, Setup, Text};
 use crate::sim::check::Rule;
 use crate::sim::command::{ClientId, Command};
 use alloc::string::{String, ToString};
@@ -22,7 +22,7 @@ pub struct Harm {
 impl Harm {
     /// What the clients were told.
     pub fn text(&self) -> Text {
-        words::lost_write(&self.path, self.writer, self.reader, self.was_confirmed)
+        texts::lost_write(&self.path, self.writer, self.reader, self.was_confirmed)
     }
 }
 
@@ -64,32 +64,50 @@ impl Finding {
         self.removed_faults
     }
 
-    /// A scenario that repeats the run and expects its result. Commands at the same time are one passage.
-    pub fn scenario(&self) -> Scenario {
-        let step = |what, note| Step { note, predict: None, textbook: None, what };
-        let wait = |ms| (ms > 0).then(|| step(StepAction::Run { ms }, None));
+    /// A run that repeats the commands and expects their result. Commands at the same time are one passage.
+    pub fn run(&self) -> Run {
+        let mut steps = self.passages();
+        steps.push(RunAction::Expect(self.result()).into());
 
-        let (mut steps, mut now_ms) = (Vec::new(), 0);
-        for passage in self.commands.chunk_by(|first, second| first.0 == second.0) {
-            steps.extend(wait(passage[0].0 - now_ms));
-            now_ms = passage[0].0;
-
-            let mut note = Some(words::passage(passage));
-            for (_, command) in passage {
-                steps.push(step(StepAction::ExactCommand(command.clone()), note.take()));
-            }
-        }
-        steps.extend(wait(self.end_ms - now_ms));
-        steps.push(step(StepAction::Expect(self.result()), None));
-
+        // The last passage is the read that shows the harm.
         if let Some(harm) = &self.harm
             && let Some(last) = steps.iter_mut().rfind(|step| step.note.is_some())
         {
             last.note = Some(harm.text());
         }
 
-        let (title, about) = (words::title(self.harm.is_some()), words::about(self.faults()));
-        Scenario { name: "reduced-run".into(), title, about, world: self.plan.spec.clone(), challenge: None, steps }
+        let setup = Setup::new(self.plan.spec.clone()).with_bug(self.plan.bug);
+        let title = texts::title(self.harm.is_some());
+        Run::new(setup).named("reduced-run".into(), title, texts::about(self.faults())).with_steps(steps)
+    }
+
+    /// The [run](Finding::run) without its published bug, which is in [`Finding::extras`].
+    pub fn scenario(&self) -> Scenario {
+        let (scenario, _) = self.run().to_parts().expect("a reduced run has only commands, waits and conditions");
+        scenario
+    }
+
+    fn passages(&self) -> Vec<RunStep> {
+        let mut steps = Vec::new();
+        let mut now_ms = 0;
+
+        for passage in self.commands.chunk_by(|first, second| first.0 == second.0) {
+            let (at_ms, _) = passage[0];
+            if at_ms > now_ms {
+                steps.push(RunAction::Run { ms: at_ms - now_ms }.into());
+            }
+            now_ms = at_ms;
+
+            let mut note = Some(texts::passage(passage));
+            for (_, command) in passage {
+                steps.push(RunStep { note: note.take(), ..RunAction::Give(command.clone()).into() });
+            }
+        }
+
+        if self.end_ms > now_ms {
+            steps.push(RunAction::Run { ms: self.end_ms - now_ms }.into());
+        }
+        steps
     }
 
     fn result(&self) -> Condition {

@@ -1,7 +1,7 @@
 use super::plan::{Move, Plan, is_fault};
 use super::trial::{Goal, Trial};
 use super::{Finding, Search};
-use crate::scenario::Player;
+use crate::scenario::{Player, Run};
 use crate::sim::PublishedBug;
 use crate::sim::check::Rule;
 use crate::sim::fault::FailureModes;
@@ -12,7 +12,8 @@ use zebu_protocol::config::BrokenRule;
 const SEED: u64 = 22;
 
 fn assert_repeats(finding: &Finding) {
-    Player::with_extras(finding.scenario(), finding.extras()).run_to_end().unwrap();
+    Player::of(finding.run()).run_to_end().unwrap();
+    assert_eq!(Run::from_parts(finding.scenario(), &finding.extras()), finding.run());
 }
 
 fn assert_is_reduced(broken: Option<BrokenRule>, bug: Option<PublishedBug>) {

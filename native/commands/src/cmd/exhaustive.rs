@@ -8,7 +8,6 @@ use std::process::ExitCode;
 use std::time::Instant;
 use zebu_core::config::BrokenRule;
 use zebu_core::exhaustive::{self, Bounds, Counterexample, Report};
-use zebu_core::scenario::Run;
 use zebu_core::sim::PublishedBug;
 
 /// How far the searches go.
@@ -86,12 +85,12 @@ fn list_events(found: &Counterexample) {
 fn show(found: &Counterexample, file: Option<&Path>) {
     list_events(found);
 
-    let Some(scenario) = &found.scenario else {
+    let Some(run) = &found.run else {
         return say_error!(
             "the simulator's own checks don't find this violation, so the lab can't show it; please report that"
         );
     };
-    if let Err(error) = reduced_run::share(&Run::from(scenario.clone()), "this run", file) {
+    if let Err(error) = reduced_run::share(run, "this run", file) {
         say_error!("can't save the run: {error}");
     }
 }

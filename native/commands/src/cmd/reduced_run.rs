@@ -23,7 +23,7 @@ pub fn report(start: impl FnOnce() -> Search, file: Option<&Path>) -> bool {
     };
 
     print_run(finding, search.tried());
-    if let Err(error) = share(&Run::from_parts(finding.scenario(), &finding.extras()), "the reduced run", file) {
+    if let Err(error) = share(&finding.run(), "the reduced run", file) {
         say_error!("error: {error}");
     }
     true
@@ -39,7 +39,10 @@ fn finish(mut search: Search) -> Search {
 }
 
 fn print_run(finding: &Finding, tried: u32) {
-    let (faults, removed, servers) = (finding.faults(), finding.removed_faults(), finding.scenario().world.servers);
+    let servers = finding.run().setup().spec().servers;
+    let faults = finding.faults();
+    let removed = finding.removed_faults();
+
     say!("reduced run (servers: {servers}, faults: {faults}, faults removed: {removed}, runs tried: {tried}):");
     for (at_ms, command) in finding.commands() {
         say!("  {:7.3} s  {command}", f64::from(*at_ms) / 1000.0);

@@ -3,7 +3,6 @@
 use crate::state::State;
 use crate::texts::Key;
 use zebu_core::config::BrokenRule;
-use zebu_core::scenario::Run;
 use zebu_core::shrink::Search;
 use zebu_core::sim::PublishedBug;
 
@@ -35,7 +34,7 @@ impl State {
         let tried = search.tried().to_string();
         let Some(found) = search.best() else { return self.notify(Key::SearchNone, vec![("n", tried)]) };
 
-        let run = Run::from_parts(found.scenario(), &found.extras());
+        let run = found.run();
         self.open_file(&zebu_scenario_file::write(&run).to_string());
         if self.notice.is_none() {
             let (faults, removed) = (found.faults().to_string(), found.removed_faults().to_string());
