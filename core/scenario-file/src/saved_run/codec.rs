@@ -8,8 +8,7 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use zebu_core::id::ServerId;
-use zebu_core::scenario::failed_run::LAST_MOMENT;
-use zebu_core::scenario::{Anchor, RunAction, Setup};
+use zebu_core::scenario::{Anchor, LAST_MOMENT, RunAction, Setup};
 use zebu_core::sim::command::Command;
 use zebu_core::sim::{WorldSpec, sweep};
 

@@ -8,7 +8,10 @@ mod tests;
 pub use layout::{Geometry, Places};
 
 use zebu_core::collections::BTreeMap;
-use zebu_core::scenario::{Anchor, Run, RunAction, Setup};
+use zebu_core::scenario::{Anchor, FailurePoint, Run, RunAction, Setup};
+
+/// What comes before [`SavedRun::to_link`] in an address of the lab.
+pub const ADDRESS_PREFIX: &str = "#/r/";
 
 /// Everything that determines what the lab shows. Moments count events, and the steps of a script.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -103,6 +106,11 @@ impl SavedRun {
             bookmarks: Vec::new(),
             places: Places::default(),
         }
+    }
+
+    /// A run that is paused before its failure.
+    pub fn before(failure: &FailurePoint, script: Script) -> SavedRun {
+        SavedRun::new(failure.setup().clone(), script, failure.moment(), Some(failure.digest()))
     }
 }
 

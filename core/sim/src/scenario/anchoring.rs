@@ -2,7 +2,7 @@
 
 use crate::compare::AnyWorld;
 use crate::scenario::anchor::Anchor;
-use crate::scenario::failed_run::LAST_MOMENT;
+use crate::scenario::failure_point::LAST_MOMENT;
 use crate::scenario::locator::{Locator, Moves};
 use crate::scenario::player::{Player, Progress};
 use crate::scenario::run::{Run, RunAction};

@@ -9,6 +9,7 @@ mod anchoring;
 mod condition;
 mod facts;
 pub mod failed_run;
+mod failure_point;
 mod fault;
 mod locator;
 mod player;
@@ -21,6 +22,7 @@ mod teaching;
 
 pub use anchor::Anchor;
 pub use condition::Condition;
+pub use failure_point::{FailurePoint, LAST_MOMENT};
 pub use fault::{FaultAction, MessageChoice};
 pub use locator::{Locator, Moves};
 pub use player::{EarlierRules, Player, Progress, ScenarioError};

@@ -8,8 +8,7 @@ use zebu_scenario_file::saved_run::Script;
 use crate::Build;
 use crate::lab::link;
 use crate::output::{say, say_error};
-use zebu_core::scenario::failed_run::FailedRun;
-use zebu_core::scenario::{Player, Progress};
+use zebu_core::scenario::{FailurePoint, Player, Progress};
 use zebu_scenario_file::{MAX_SIZE, Mistake, Problem, ScenarioFile};
 
 /// Run or list scenarios.
@@ -105,8 +104,8 @@ fn run_one(which: &str, trace: bool, seed: Option<u64>, build: Build) -> Result<
     let script = if is_bundled { Script::BuiltIn(which.into()) } else { Script::File(Box::new(run.clone())) };
 
     let start = Player::of(run);
-    let player = play(start.clone(), trace).map_err(|why| match FailedRun::of_player(&start, is_bundled) {
-        Some(failure) => format!("{why}\n{}", link::instructions(&failure, start.run().setup().clone(), script)),
+    let player = play(start.clone(), trace).map_err(|why| match FailurePoint::of_player(&start) {
+        Some(failure) => format!("{why}\n{}", link::instructions(&failure, script)),
         None => why,
     })?;
 
@@ -140,7 +139,9 @@ fn play(mut player: Player, trace: bool) -> Result<Player, String> {
             Progress::Finished => break,
         }
     }
-    if let Some((rule, why)) = player.world().violated().filter(|_| !player.run().breaks_a_rule()) {
+    if let Some((rule, why)) = player.world().violated()
+        && !player.run().breaks_a_rule()
+    {
         return Err(format!("{rule}: {why}"));
     }
     Ok(player)

@@ -7,7 +7,6 @@ use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
-use zebu_core::scenario::Setup;
 use zebu_scenario_file::saved_run::Script;
 
 use crate::cmd::{exhaustive, reduced_run};
@@ -15,7 +14,7 @@ use crate::lab::link;
 use crate::output::{say, say_error};
 use indicatif::{HumanDuration, ProgressBar, ProgressStyle};
 use zebu_core::config::BrokenRule;
-use zebu_core::scenario::failed_run::FailedRun;
+use zebu_core::scenario::FailurePoint;
 use zebu_core::shrink::Search;
 use zebu_core::sim::PublishedBug;
 use zebu_core::sim::fault::{FailureMode, FailureModes};
@@ -391,10 +390,10 @@ fn nth(n: u64) -> String {
 }
 
 /// Repeats a seed to find the step at which it violates an invariant or panics.
-fn failed_run(seed: u64, sweep: &Sweep) -> Option<FailedRun> {
+fn failure_point(seed: u64, sweep: &Sweep) -> Option<FailurePoint> {
     let mut steps = 0;
-    let run = catch_unwind(AssertUnwindSafe(|| FailedRun::of_seed(sweep, seed, &mut steps)));
-    run.unwrap_or_else(|_| (steps > 0).then(|| FailedRun::of_step(sweep, seed, steps)))
+    let found = catch_unwind(AssertUnwindSafe(|| FailurePoint::of_seed(sweep, seed, &mut steps)));
+    found.unwrap_or_else(|_| (steps > 0).then(|| FailurePoint::of_step(sweep, seed, steps)))
 }
 
 /// Prints which rule a seed broke, its link to the lab, its reduced run, and the command that reproduces it.
@@ -407,8 +406,8 @@ fn report(seed: u64, outcome: &SeedResult, sweep: &Sweep, args: &Args) {
         Ok(_) => {}
         Err(panic) => say!("seed {seed} panicked: {panic}"),
     }
-    if let Some(run) = failed_run(seed, sweep) {
-        say!("{}", link::instructions(&run, Setup::new(run.spec().clone()), Script::Free));
+    if let Some(failure) = failure_point(seed, sweep) {
+        say!("{}", link::instructions(&failure, Script::Free));
     }
     if outcome.is_ok() && !args.no_reduce && !args.trace {
         reduced_run::report(|| Search::after_seed(sweep, seed), args.save.as_deref());

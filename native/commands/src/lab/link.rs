@@ -3,9 +3,8 @@
 use std::io::Write;
 use std::path::PathBuf;
 use std::time::UNIX_EPOCH;
-use zebu_core::scenario::Setup;
-use zebu_core::scenario::failed_run::{FailedRun, fragment};
-use zebu_scenario_file::saved_run::{SavedRun, Script};
+use zebu_core::scenario::FailurePoint;
+use zebu_scenario_file::saved_run::{ADDRESS_PREFIX, SavedRun, Script};
 use zebu_server::platform::file::with_mode;
 use zebu_server::platform::user::TEMP_VARIABLE;
 use zebu_server::support::files::FileError;
@@ -17,9 +16,8 @@ pub const LAB: &str = "http://127.0.0.1:8080/";
 const MAX_LINK_LENGTH: usize = 2000;
 
 /// The lines to print, without a line end after the last.
-pub fn instructions(failure: &FailedRun, setup: Setup, script: Script) -> String {
-    let (moment, digest) = failure.moment_and_digest();
-    let run = SavedRun::new(setup, script, moment, Some(digest));
+pub fn instructions(failure: &FailurePoint, script: Script) -> String {
+    let run = SavedRun::before(failure, script);
     let steps = match failure.steps_left() {
         1 => "one step".into(),
         steps => format!("{steps} steps"),
@@ -41,7 +39,7 @@ pub fn instructions(failure: &FailedRun, setup: Setup, script: Script) -> String
 
 /// The address of a run in the lab.
 pub fn to(run: &SavedRun) -> String {
-    format!("{LAB}{}", fragment(&run.to_json().to_string()))
+    format!("{LAB}{ADDRESS_PREFIX}{}", run.to_link())
 }
 
 /// Writes a new JSON file in the temporary directory, with `kind` in its name.

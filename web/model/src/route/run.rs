@@ -12,7 +12,7 @@ use zebu_core::sim::spec::{ElectionTimeout, Protocol};
 use zebu_scenario_file::experiment;
 
 /// The furthest moment that an address may ask for.
-pub const FURTHEST: u64 = zebu_core::scenario::failed_run::LAST_MOMENT;
+pub const FURTHEST: u64 = zebu_core::scenario::LAST_MOMENT;
 
 /// Milliseconds that an election timeout of Raft may have.
 pub const TIMEOUT: (u32, u32) = (10, 3000);

@@ -2,13 +2,16 @@
 
 use crate::action::{Action, TimeAction};
 use crate::history::driver::ScenarioOutcome;
+use crate::route::Route;
 use crate::state::State;
 use serde_json::{Value, json};
 use zebu_core::config::BrokenRule;
-use zebu_core::scenario::failed_run::{FailedRun, fragment};
+use zebu_core::scenario::{FailurePoint, Player};
 use zebu_core::sim::command::Command;
 use zebu_core::sim::fault::{FailureMode, FailureModes};
 use zebu_core::sim::sweep::{Sweep, SweepOptions};
+use zebu_scenario_file::base64url;
+use zebu_scenario_file::saved_run::{SavedRun, Script};
 
 fn open(action: Action) -> State {
     let state = State::after(action);
@@ -19,7 +22,7 @@ fn open(action: Action) -> State {
 }
 
 fn link(run: &Value) -> Action {
-    Action::Route(fragment(&run.to_string()))
+    Action::Route(Route::saved(base64url(run.to_string().as_bytes())).to_string())
 }
 
 fn violations(state: &State) -> Vec<(&str, &str)> {
@@ -40,7 +43,8 @@ fn a_planted_bug_opens_one_step_before_its_violation_in_every_mode() {
     let operated = Sweep { options: plain, failures: FailureModes::OPERATOR };
     for (sweep, from) in sweeps.into_iter().chain([(operated, 1)]).chain((1..=8).map(|from| (failing, from))) {
         let (seed, (rule, why)) = (from..99).find_map(|seed| Some((seed, sweep.run(seed).violation?))).unwrap();
-        let mut state = open(link(&json!(FailedRun::of_seed(&sweep, seed, &mut 0).unwrap())));
+        let failure = FailurePoint::of_seed(&sweep, seed, &mut 0).unwrap();
+        let mut state = open(link(&SavedRun::before(&failure, Script::Free).to_json()));
         let shared = open(Action::Route(format!("#/r/{}", state.run().to_link())));
         assert_eq!(shared.digest, state.digest);
         state.reduce(Action::Step);
@@ -53,7 +57,7 @@ fn a_planted_bug_opens_one_step_before_its_violation_in_every_mode() {
 #[test]
 fn a_finding_of_the_model_is_shown_unless_a_command_changes_the_run() {
     let sweep = Sweep { options: SweepOptions { model: true, ..SweepOptions::default() }, ..Sweep::default() };
-    let mut run = json!(FailedRun::of_step(&sweep, 1, 300));
+    let mut run = SavedRun::before(&FailurePoint::of_step(&sweep, 1, 300), Script::Free).to_json();
     run["w"]["sweep"] = json!({ "model": true, "found_at": 300, "found_rule": "answers-are-right", "found_why": "x" });
     let mut state = open(link(&run));
     state.reduce(Action::Step);
@@ -75,7 +79,9 @@ fn a_scenario_opens_one_step_before_it_fails_from_a_link_and_from_a_file() {
                 { "do": { "expect": { "leader": { "epoch": 7 } } } },
             ],
         });
-        let run = json!(FailedRun::of_scenario(&serde_json::from_value(scenario).unwrap(), false).unwrap());
+        let scenario = zebu_scenario_file::read(&scenario.to_string()).unwrap().run;
+        let failure = FailurePoint::of_player(&Player::of(scenario.clone())).unwrap();
+        let run = SavedRun::before(&failure, Script::File(Box::new(scenario))).to_json();
         let file = json!({ "format": "zebu-run", "run": run }).to_string();
         for action in [link(&run), Action::Time(TimeAction::Import(file))] {
             let mut state = open(action);
