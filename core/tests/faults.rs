@@ -2,7 +2,7 @@
 
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::scenario::{Extras, Player, Scenario};
+use zebu_core::scenario::Player;
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::fault::{Fault, MessageAct, MessageRule, TimerAct};
 use zebu_core::sim::spec::WorldSpec;
@@ -413,9 +413,10 @@ fn scenarios_can_inject_these_faults() {
             {"do": {"expect": "safe"}}
         ]
     }"#;
-    let scenario: Scenario = serde_json::from_str(text).unwrap();
-    let again: Scenario = serde_json::from_str(&serde_json::to_string(&scenario).unwrap()).unwrap();
-    assert_eq!(again, scenario);
-    let mut player = Player::with_extras(scenario, Extras::default());
+    let run = zebu_scenario_file::read_bundled(text).unwrap().run;
+    let written = zebu_scenario_file::write(&run).to_string();
+    assert_eq!(zebu_scenario_file::read_bundled(&written).unwrap().run, run);
+
+    let mut player = Player::of(run);
     player.run_to_end().unwrap_or_else(|e| panic!("{e}"));
 }

@@ -1,18 +1,13 @@
 //! The same crash with six protocols, and its different outcomes. What a write costs with each of them.
 
-use std::path::Path;
+use crate::scenarios::lesson;
 use zebu_core::compare::{RequestOutcome, SAME_CRASH, WriteCost};
 use zebu_core::id::ServerId;
-use zebu_core::scenario::{Player, Scenario};
+use zebu_core::scenario::Player;
 use zebu_core::sim::command::ClientId;
 
-fn scenario(name: &str) -> Scenario {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../static/scenarios/{name}.json"));
-    serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap()
-}
-
 fn outcome(name: &str) -> (RequestOutcome, u64) {
-    let mut player = Player::new(scenario(name));
+    let mut player = Player::of(lesson(name));
     player.run_to_end().unwrap();
     (RequestOutcome::of(&player.world().view(), ClientId(1), "/x"), player.world().now().millis())
 }
@@ -59,7 +54,7 @@ fn the_same_crash_has_a_different_outcome_with_each_protocol() {
 #[test]
 fn a_write_needs_fewer_messages_the_fewer_rounds_a_protocol_has() {
     let messages = SAME_CRASH.map(|name| {
-        let cost = WriteCost::measure(&scenario(name).world).unwrap_or_else(|| panic!("{name}: no response"));
+        let cost = WriteCost::measure(lesson(name).setup().spec()).unwrap_or_else(|| panic!("{name}: no response"));
         assert!((40..100).contains(&cost.latency.as_millis()), "{name}: {cost:?}");
         (name, cost.messages)
     });

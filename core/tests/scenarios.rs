@@ -9,44 +9,48 @@ use std::path::{Path, PathBuf};
 use zebu_core::compare::AnyWorld;
 use zebu_core::edition::Edition;
 use zebu_core::id::ServerId;
-use zebu_core::scenario::{Extras, Player, Progress, Run, Scenario, Step, StepAction, Text};
+use zebu_core::scenario::{Extras, Player, Progress, Run, RunAction, Scenario};
 use zebu_core::sim::command::Command;
-use zebu_core::sim::{PublishedBug, World, WorldSpec};
+use zebu_core::sim::{World, WorldSpec};
 
 fn folder(below: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(below)
 }
 
-fn scenarios() -> Vec<Scenario> {
-    files().into_iter().map(|(scenario, _)| scenario).collect()
+fn lesson_names() -> Vec<String> {
+    let mut files: Vec<String> = fs::read_dir(folder("../static/scenarios"))
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap())
+        .collect();
+    files.retain(|file| !file.starts_with('.'));
+    files.sort();
+
+    files.iter().filter_map(|file| file.strip_suffix(".json")).map(String::from).collect()
+}
+
+fn lesson_text(name: &str) -> String {
+    fs::read_to_string(folder(&format!("../static/scenarios/{name}.json"))).unwrap()
+}
+
+/// A lesson, as the lab and `zebu scenario` read it.
+pub fn lesson(name: &str) -> Run {
+    let file = zebu_scenario_file::read_bundled(&lesson_text(name));
+    let run = file.unwrap_or_else(|problem| panic!("{name} is not a scenario: {problem:?}")).run;
+    assert_eq!(run.name(), name, "a file has its scenario's name");
+    run
 }
 
 pub fn lessons() -> Vec<Run> {
-    files().into_iter().map(|(_, run)| run).collect()
+    lesson_names().iter().map(|name| lesson(name)).collect()
 }
 
-fn files() -> Vec<(Scenario, Run)> {
-    let mut files: Vec<PathBuf> =
-        fs::read_dir(folder("../static/scenarios")).unwrap().map(|entry| entry.unwrap().path()).collect();
-    files.retain(|file| !file.file_name().unwrap().to_string_lossy().starts_with('.'));
-    files.sort();
-    let read = |path: &PathBuf| {
-        let mut json: serde_json::Value = serde_json::from_slice(&fs::read(path).unwrap()).unwrap();
-        let bug = json.as_object_mut().unwrap().remove("bug");
-        let bug = bug.map(|name| PublishedBug::named(name.as_str().unwrap()).unwrap());
-        let clients_stay = json.as_object_mut().unwrap().remove("clients_stay") == Some(true.into());
-        let scenario: Scenario =
-            serde_json::from_value(json).unwrap_or_else(|e| panic!("{} is not a scenario: {e}", path.display()));
-        assert_eq!(
-            Some(scenario.name.as_str()),
-            path.file_stem().and_then(|s| s.to_str()),
-            "a file has its scenario's name"
-        );
-        let run =
-            Run::from(scenario.clone()).with_setup(|setup| setup.with_bug(bug).with_staying_clients(clients_stay));
-        (scenario, run)
-    };
-    files.iter().filter(|p| p.extension().is_some_and(|e| e == "json")).map(read).collect()
+/// A lesson in the released type, which lacks two fields. Unlike [`lesson`], this doesn't fill in a missing language.
+fn released_scenario(name: &str) -> Scenario {
+    let mut fields: serde_json::Map<_, _> = serde_json::from_str(&lesson_text(name)).unwrap();
+    fields.remove("bug");
+    fields.remove("clients_stay");
+
+    serde_json::from_value(fields.into()).unwrap_or_else(|error| panic!("{name} is not a scenario: {error}"))
 }
 
 /// Runs to the end and returns the digest of the trace.
@@ -126,7 +130,8 @@ fn no_client_crosses_a_partition() {
 
 #[test]
 fn a_scenario_can_be_written_and_read_again() {
-    for scenario in scenarios() {
+    for name in lesson_names() {
+        let scenario = released_scenario(&name);
         let text = serde_json::to_string(&scenario).unwrap();
         assert_eq!(serde_json::from_str::<Scenario>(&text).unwrap(), scenario);
     }
@@ -134,7 +139,8 @@ fn a_scenario_can_be_written_and_read_again() {
 
 #[test]
 fn every_text_exists_in_both_languages() {
-    for scenario in scenarios() {
+    for name in lesson_names() {
+        let scenario = released_scenario(&name);
         let notes = scenario.steps.iter().filter_map(|s| s.note.as_ref());
         for text in [&scenario.title, &scenario.about].into_iter().chain(notes) {
             assert!(!text.en.is_empty() && !text.zh.is_empty(), "{}: {text:?}", scenario.name);
@@ -209,8 +215,7 @@ fn a_scenario_for_earlier_rules_still_passes_and_the_player_says_so() {
 
 #[test]
 fn a_scenario_that_passes_today_needs_no_earlier_rules() {
-    let scenario = scenarios().into_iter().find(|scenario| scenario.name == "leader-crash").unwrap();
-    let mut player = Player::new(scenario);
+    let mut player = Player::new(released_scenario("leader-crash"));
 
     assert_eq!(player.run_to_end(), Ok(()));
     assert_eq!(player.earlier_rules(), None);
@@ -219,13 +224,12 @@ fn a_scenario_that_passes_today_needs_no_earlier_rules() {
 /// After going back to a checkpoint, the same events lead to the same state.
 #[test]
 fn going_back_and_forward_gives_the_same_state() {
-    let scenario = scenarios().into_iter().find(|s| s.name == "leader-crash").unwrap();
-    let mut player = Player::new(scenario);
+    let mut player = Player::of(lesson("leader-crash"));
     let mut checkpoints = 0;
     loop {
         let checkpoint = player.clone();
         let digest = checkpoint.world().digest();
-        let done = (0..60).any(|_| player.advance().unwrap() == zebu_core::scenario::Progress::Finished);
+        let done = (0..60).any(|_| player.advance().unwrap() == Progress::Finished);
         let after = player.world().digest();
         assert_eq!(checkpoint.world().digest(), digest, "the checkpoint has moved");
         let mut again = checkpoint.clone();
@@ -244,27 +248,19 @@ fn going_back_and_forward_gives_the_same_state() {
 #[test]
 fn a_recorded_run_replays_to_the_same_digest() {
     let mut world = World::new(WorldSpec::default());
-    let presses = [(100, Command::Kill { server: ServerId(2) }), (350, Command::HealAll)];
     let mut steps = Vec::new();
-    let mut done = 0;
-    for (at, command) in presses {
-        (done..at).for_each(|_| assert!(world.step().is_some()));
-        world.command(&command).unwrap();
-        for what in [StepAction::Events(at - done), StepAction::ExactCommand(command)] {
-            steps.push(Step { note: None, predict: None, textbook: None, what });
+    for (events, command) in [(100, Command::Kill { server: ServerId(2) }), (250, Command::HealAll)] {
+        for _ in 0..events {
+            world.step().unwrap();
         }
-        done = at;
+        world.command(&command).unwrap();
+
+        steps.push(RunAction::Events(events).into());
+        steps.push(RunAction::Give(command).into());
     }
-    let scenario = Scenario {
-        name: "mine".into(),
-        title: Text::default(),
-        about: Text::default(),
-        world: WorldSpec::default(),
-        challenge: None,
-        steps,
-    };
-    let text = serde_json::to_string(&scenario).unwrap();
-    let mut player = Player::new(serde_json::from_str(&text).unwrap());
+
+    let text = zebu_scenario_file::write(&Run::default().with_steps(steps)).to_string();
+    let mut player = Player::of(zebu_scenario_file::read(&text).unwrap().run);
     player.run_to_end().unwrap();
     assert_eq!(player.world().digest(), world.digest());
 }

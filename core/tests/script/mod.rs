@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 use zebu_core::edition::Edition;
-use zebu_core::scenario::{Extras, Player, Scenario};
+use zebu_core::scenario::{Player, Run, RunAction, RunStep, Setup, Text};
 
 /// A scenario that is being written.
 pub struct Script {
-    world: Value,
-    steps: Vec<Value>,
+    setup: Setup,
+    steps: Vec<RunStep>,
     writes: usize,
 }
 
@@ -21,7 +21,9 @@ impl Script {
     pub fn new(mut world: Value) -> Script {
         world["start"] = json!("none");
         world["first_vote"] = json!("present");
-        Script { world, steps: Vec::new(), writes: 0 }
+
+        let setup = Setup::new(serde_json::from_value(world).unwrap());
+        Script { setup, steps: Vec::new(), writes: 0 }
     }
 
     /// An ensemble of these voters, after one write.
@@ -31,11 +33,14 @@ impl Script {
         script
     }
 
+    /// Adds what a scenario file has under `do`.
     pub fn step(&mut self, step: Value) -> &mut Script {
-        self.steps.push(json!({ "do": step }));
+        let action: RunAction = serde_json::from_value(step.clone()).unwrap_or_else(|error| panic!("{step}: {error}"));
+        self.steps.push(action.into());
         self
     }
 
+    /// Adds what a scenario file has under `press`: a command that may name servers by their role.
     pub fn press(&mut self, action: Value) -> &mut Script {
         self.step(json!({ "press": action }))
     }
@@ -99,11 +104,18 @@ impl Script {
 
     /// Plays it with the rules of an edition, and returns how many events that took.
     pub fn play_in(&self, edition: Edition) -> u64 {
-        let file = json!({ "name": "test", "title": { "en": "", "zh": "" }, "world": self.world, "steps": self.steps });
-        let scenario: Scenario = serde_json::from_value(file.clone()).unwrap();
-        let mut player = Player::with_extras(scenario, Extras::default().in_edition(edition));
+        let run = Run::new(self.setup.clone().in_edition(edition))
+            .named("test".into(), Text::default(), Text::default())
+            .with_steps(self.steps.clone());
+
+        let mut player = Player::of(run);
         let result = player.run_to_end();
-        assert_eq!((player.world().violated(), result), (None, Ok(())), "\n{file}");
+        assert_eq!(
+            (player.world().violated(), result),
+            (None, Ok(())),
+            "\n{}",
+            zebu_scenario_file::write(player.run())
+        );
         player.world().events()
     }
 }
