@@ -13,6 +13,7 @@ use crate::course::outline::Path;
 use crate::course::page::Page;
 use crate::exam::form::Form;
 use deployments::LinkError;
+use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use std::fmt;
 use zebu_core::explore::ExperimentSpec;
 use zebu_core::sim::deployment::Deployment;
@@ -155,29 +156,13 @@ fn wrong(part: &str) -> RouteError {
 
 /// Any text as the value of an option.
 fn percent_encoded(text: &str) -> String {
-    let encode = |byte: u8| match byte.is_ascii_alphanumeric() {
-        true => char::from(byte).to_string(),
-        false => format!("%{byte:02X}"),
-    };
-    text.bytes().map(encode).collect()
+    utf8_percent_encode(text, NON_ALPHANUMERIC).to_string()
 }
 
 /// The name of a file in an address, as people write it: without `%20` and the like, if that gives a text.
 pub fn readable(name: &str) -> String {
-    let mut bytes = Vec::with_capacity(name.len());
-    let mut rest = name.as_bytes();
-    while let Some((first, after)) = rest.split_first() {
-        let code = after.get(..2).filter(|_| *first == b'%').and_then(|digits| std::str::from_utf8(digits).ok());
-        match code.and_then(|digits| u8::from_str_radix(digits, 16).ok()) {
-            Some(byte) => {
-                bytes.push(byte);
-                rest = after.get(2..).unwrap_or_default();
-            }
-            None => {
-                bytes.push(*first);
-                rest = after;
-            }
-        }
+    match percent_decode_str(name).decode_utf8() {
+        Ok(text) => text.into_owned(),
+        Err(_) => name.to_owned(),
     }
-    String::from_utf8(bytes).unwrap_or_else(|_| name.to_string())
 }

@@ -96,3 +96,10 @@ fn deployments_survive_their_address_unless_they_are_damaged_or_invalid() {
         assert_eq!(Route::parse(damaged), Err(RouteError::Explore(LinkError::Damaged)), "{damaged}");
     }
 }
+
+#[test]
+fn only_letters_and_digits_stay_unescaped_in_an_option() {
+    let text = "aZ9 -_.~+%&锁";
+    assert_eq!(percent_encoded(text), "aZ9%20%2D%5F%2E%7E%2B%25%26%E9%94%81");
+    assert_eq!(readable(&percent_encoded(text)), text);
+}
