@@ -1,14 +1,11 @@
 //! The address of an exam's situation: `#/exam/raft?servers=3&log1=1+1+2&stopped=3&answer`. It has the texts as they
 //! were typed, so a damaged link opens too, and its mistakes are shown at their fields.
 
-use super::{options, percent_encoded, readable};
+use super::{MAX_QUOTE_LENGTH, options, percent_encoded, readable};
 use crate::exam::form::{Field, Form, MAX_PROPOSERS, PROTOCOLS, paxos};
 use crate::settings::SERVERS;
 use crate::texts::protocols::protocol_key;
 use zebu_core::id::ServerId;
-
-/// The most characters of a link that a message repeats.
-const MAX_QUOTE_LENGTH: usize = 40;
 
 pub(super) fn read(protocol: &str, query: &str) -> Form {
     let known = PROTOCOLS.into_iter().find(|known| protocol.is_empty() || protocol_key(*known) == protocol);

@@ -6,6 +6,7 @@ mod exam;
 mod run;
 #[cfg(test)]
 mod tests;
+mod writer;
 
 pub use run::{FURTHEST, RunAddress, Settings, Source, TIMEOUT};
 
@@ -17,6 +18,9 @@ use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode
 use std::fmt;
 use zebu_core::explore::ExperimentSpec;
 use zebu_core::sim::deployment::Deployment;
+
+/// The most characters of an address that a message repeats.
+const MAX_QUOTE_LENGTH: usize = 40;
 
 /// What an address asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -148,7 +152,7 @@ fn options(query: &str) -> impl DoubleEndedIterator<Item = &str> {
 
 /// An error with the beginning of the wrong part.
 fn wrong(part: &str) -> RouteError {
-    RouteError::Part(match part.char_indices().nth(40) {
+    RouteError::Part(match part.char_indices().nth(MAX_QUOTE_LENGTH) {
         Some((cut, _)) => format!("{}…", &part[..cut]),
         None => part.into(),
     })

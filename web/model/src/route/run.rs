@@ -1,5 +1,6 @@
 //! The addresses of runs: free mode, lessons, saved runs and experiments.
 
+use super::writer::AddressWriter;
 use super::{RouteError, options, wrong};
 use crate::course::exercise::{Exercise, Subject};
 use crate::settings::{OBSERVERS, SERVERS};
@@ -155,57 +156,63 @@ impl Settings {
         if self.seed.is_some() || step.is_some() { Edition::First } else { Edition::CURRENT }
     }
 
-    fn options(&self, step: Option<u64>) -> Vec<Option<String>> {
-        let (protocol, is_zookeeper) = (self.protocol, self.protocol.is_zookeeper());
-        let timeout = match protocol {
-            Protocol::Raft { timeout_ms, .. } if timeout_ms != ElectionTimeout::default() => Some(timeout_ms),
-            _ => None,
+    fn write(&self, mut address: AddressWriter, step: Option<u64>) -> AddressWriter {
+        address.value("servers", self.servers);
+        address.value("observers", self.observers);
+
+        if !self.protocol.is_zookeeper() {
+            address.option(&format!("protocol={}", protocol_key(self.protocol)));
+        }
+        if let Protocol::Raft { timeout_ms, .. } = self.protocol
+            && timeout_ms != ElectionTimeout::default()
+        {
+            address.option(&format!("timeout={}-{}", timeout_ms.min, timeout_ms.max));
+        }
+
+        address.value("seed", self.seed);
+        address.value("step", step);
+        // The other protocols are the same in all editions.
+        if self.protocol.is_zookeeper() && self.edition != self.implied_edition(step) {
+            address.option(&format!("v={}", self.edition.number()));
+        }
+
+        address.flag("run=end", self.run_to_end);
+        address.value("memory", self.memory);
+        address
+    }
+}
+
+impl Source {
+    fn write(&self, step: Option<u64>) -> AddressWriter {
+        let mut address = match self {
+            // Their step stands between their settings.
+            Source::Free(settings) => return settings.write(AddressWriter::free(), step),
+            Source::Lesson(name, settings) => return settings.write(AddressWriter::lesson(name), step),
+
+            Source::Saved { link, scenario } => {
+                let mut address = AddressWriter::saved(link);
+                address.value("scenario", scenario.as_ref());
+                address
+            }
+            Source::Experiment(run, edition) => AddressWriter::after(experiment::link_in(run, *edition)),
+            Source::Exercise(Exercise { subject, seed }) => AddressWriter::exercise(subject.lesson(), *seed),
         };
-        vec![
-            self.servers.map(|n| format!("servers={n}")),
-            self.observers.map(|n| format!("observers={n}")),
-            (!is_zookeeper).then(|| format!("protocol={}", protocol_key(protocol))),
-            timeout.map(|timeout| format!("timeout={}-{}", timeout.min, timeout.max)),
-            self.seed.map(|seed| format!("seed={seed}")),
-            step.map(|step| format!("step={step}")),
-            // The other protocols are the same in all editions.
-            (is_zookeeper && self.edition != self.implied_edition(step))
-                .then(|| format!("v={}", self.edition.number())),
-            self.run_to_end.then(|| "run=end".into()),
-            self.memory.map(|mb| format!("memory={mb}")),
-        ]
+
+        address.value("step", step);
+        address
     }
 }
 
 impl fmt::Display for RunAddress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let step = self.step.map(|step| format!("step={step}"));
-        let (start, mut options) = match &self.source {
-            Source::Free(settings) => ("#/?".into(), settings.options(self.step)),
-            Source::Lesson(name, settings) => (format!("#/s/{name}"), settings.options(self.step)),
-            Source::Saved { link, scenario } => {
-                (format!("#/r/{link}"), vec![scenario.as_ref().map(|name| format!("scenario={name}")), step])
-            }
-            Source::Experiment(run, edition) => (experiment::link_in(run, *edition), vec![step]),
-            Source::Exercise(Exercise { subject, seed }) => {
-                (format!("#/turn/{}?seed={seed}", subject.lesson()), vec![step])
-            }
-        };
-        options.extend(
-            [(self.paused, "paused"), (self.question, "question"), (self.follows, "follow")]
-                .map(|(is_on, key)| is_on.then(|| key.into())),
-        );
-        options.push(self.you.map(|id| format!("you={id}")));
-        options.push(self.path.as_ref().map(|name| format!("path={name}")));
+        let mut address = self.source.write(self.step);
+        address.flag("paused", self.paused);
+        address.flag("question", self.question);
+        address.flag("follow", self.follows);
+        address.value("you", self.you);
+        address.value("path", self.path.as_ref());
 
-        let options = options.into_iter().flatten().collect::<Vec<_>>().join("&");
-        let separator = match start.split_once('?') {
-            _ if options.is_empty() => "",
-            Some((_, "")) => "",
-            Some(_) => "&",
-            None => "?",
-        };
-        write!(f, "{start}{separator}{options}")
+        f.write_str(&address.finish())
     }
 }
 

@@ -14,6 +14,7 @@ fn an_address_is_written_as_it_is_read() {
     let addresses = "#/ #/? #/live #/unsaved #/edit #/compare #/handout/leader-crash #/explore #/explore/one-site/two-sites \
         #/course #/course/search?q=%E9%94%81 #/?servers=9&observers=2&paused #/?protocol=raft&timeout=20-40&seed=3 \
         #/s/leader-crash?seed=7&step=412&v=3&run=end&memory=8 #/s/a?step=9&question&path=short #/r/abc-_ \
+        #/turn/one-write?seed=3&step=5&follow&you=2 \
         #/r/abc?scenario=leader-crash&step=40 #/run/two-sites?seed=1&crash=site:A,after:5&v=5&step=7";
     for hash in addresses.split(' ') {
         assert_eq!(Route::parse(hash).map(|route| route.to_string()).as_deref(), Ok(hash));
@@ -35,7 +36,7 @@ fn other_spellings_lead_to_the_same_page() {
 }
 
 #[test]
-fn settings_and_what_they_mean() {
+fn each_setting_is_read_into_its_field() {
     let all = settings("#/s/a?servers=9&observers=2&seed=7&run=end");
     assert_eq!((all.servers, all.observers, all.seed, all.run_to_end), (Some(9), Some(2), Some(7), true));
     for (name, protocol) in PROTOCOLS {
