@@ -411,7 +411,7 @@ proptest! {
 
     #[test]
     fn snapshots_round_trip(body in body(), zxid in zxid(), tree: i64, with_digest: bool) {
-        let digest = Some(SnapshotDigest { zxid, version: 2, tree }).filter(|_| with_digest);
+        let digest = with_digest.then_some(SnapshotDigest { zxid, version: 2, tree });
         let snapshot = Snapshot::open(SnapshotWriter::around(&body, digest)).unwrap();
         prop_assert_eq!((snapshot.body, snapshot.digest, snapshot.last_zxid), (body, digest, None));
     }

@@ -89,9 +89,11 @@ fn answer_holds(mut player: Player, seed: u64, has_pause: bool) -> Result<(), St
 
     let servers = player.world().view().servers.into_iter();
     let running: Vec<_> = servers.filter(|server| server.state != DisplayState::Down && !server.paused).collect();
-    let mut paused = Rng::new(seed).pick(&running).filter(|_| has_pause).map(|server| server.id);
+    let mut paused = if has_pause { Rng::new(seed).pick(&running).map(|server| server.id) } else { None };
     let (end, what) = (player.world().now() + Duration::from_millis(PAUSE_MS.into()), format!("{paused:?} paused"));
-    paused.into_iter().for_each(|server| player.world_mut().command(&Command::Pause { server }).unwrap());
+    if let Some(server) = paused {
+        player.world_mut().command(&Command::Pause { server }).unwrap();
+    }
 
     loop {
         if let Some(server) = paused.take_if(|_| player.world().next_event_time().is_none_or(|next| next >= end)) {

@@ -26,8 +26,11 @@ pub(crate) fn is_recorded(file: &ScenarioFile) -> bool {
 pub(crate) fn earlier_rules(run: &Run) -> Option<Edition> {
     let passes_in = |edition| passes(Player::of(run.clone().with_setup(|setup| setup.in_edition(edition))));
     let fails_now = run.setup().spec().protocol.is_zookeeper() && passes_in(Edition::CURRENT) == Some(false);
+    if !fails_now {
+        return None;
+    }
 
-    Edition::candidates_for_unnamed().find(|edition| fails_now && passes_in(*edition) == Some(true))
+    Edition::candidates_for_unnamed().find(|edition| passes_in(*edition) == Some(true))
 }
 
 /// `None` if the run is too long to tell. A violation that the file doesn't expect must be shown, so it is `None` too.

@@ -81,10 +81,15 @@ pub fn read_checked(
     check(&file)?;
 
     if !names_edition {
-        let usual = if edition::is_recorded(&file) { Edition::unnamed() } else { Edition::CURRENT };
-        let earlier = (usual == Edition::CURRENT).then(|| edition::earlier_rules(&file.run)).flatten();
-        file.warnings.extend(earlier.map(|_| Problem::of_file(Mistake::EarlierRules(Edition::CURRENT.number()))));
-        file.run = file.run.with_setup(|setup| setup.in_edition(earlier.unwrap_or(usual)));
+        let edition = if edition::is_recorded(&file) {
+            Edition::unnamed()
+        } else if let Some(earlier) = edition::earlier_rules(&file.run) {
+            file.warnings.push(Problem::of_file(Mistake::EarlierRules(Edition::CURRENT.number())));
+            earlier
+        } else {
+            Edition::CURRENT
+        };
+        file.run = file.run.with_setup(|setup| setup.in_edition(edition));
     }
     if let Some(run) = file.run.relocated() {
         file.run = run;

@@ -24,7 +24,10 @@ pub(crate) fn walk(text: &[u8], visit: &mut dyn FnMut(Part<'_>)) -> String {
     while let Some(&byte) = text.get(offset) {
         let end = if byte == b'"' { closing_quote(text, offset) } else { offset };
         if !byte.is_ascii_whitespace() {
-            if let Some(level) = levels.last_mut().filter(|_| begins_part && !b"]}".contains(&byte)) {
+            if begins_part
+                && !b"]}".contains(&byte)
+                && let Some(level) = levels.last_mut()
+            {
                 level.enter(&mut path, text.get(offset + 1..end).unwrap_or_default());
                 visit(Part { path: &path, offset });
             }

@@ -59,7 +59,10 @@ pub(crate) fn read(json: &Value, text: &str) -> Result<Run, Problem> {
 
     let step = |StepInFile { note, predict, textbook, show, what, anchor }| {
         let mut step = RunStep::from(what);
-        (step.note, step.predict, step.textbook, step.anchor) = (note, predict, textbook, anchor);
+        step.note = note;
+        step.predict = predict;
+        step.textbook = textbook;
+        step.anchor = anchor;
         step.show = show.map(|show| show.to_string());
         step
     };

@@ -101,7 +101,11 @@ const MAX_OBSERVERS: u32 = 3;
 /// The first setting that the lab can't run: its path in a file, and its lowest and highest value.
 pub fn setting_out_of_range(setup: &Setup) -> Option<(&'static str, u64, u64)> {
     // A deployment has its own limits.
-    let spec = Some(setup.spec()).filter(|_| setup.deployment().is_none())?;
+    if setup.deployment().is_some() {
+        return None;
+    }
+
+    let spec = setup.spec();
     let settings = [
         ("servers", spec.servers.into(), 1, 9),
         ("observers", spec.observers.into(), 0, MAX_OBSERVERS.into()),

@@ -86,9 +86,13 @@ impl SavedRun {
         }
 
         let mut plain = self.clone();
-        plain.branches.iter_mut().for_each(|branch| branch.anchors.clear());
+        for branch in &mut plain.branches {
+            branch.anchors.clear();
+        }
         if let Script::File(run) = &mut plain.script {
-            run.steps_mut().iter_mut().for_each(|step| step.anchor = None);
+            for step in run.steps_mut() {
+                step.anchor = None;
+            }
         }
         base64url(plain.to_json().to_string().as_bytes())
     }
@@ -212,7 +216,7 @@ impl Written {
         require(self.moment <= current.end, "m")
     }
 
-    /// Each dragged server exists, is listed once, and stands on the stage.
+    /// Each dragged server exists, is listed once, and is inside the picture.
     fn places(&self, setup: &Setup) -> Result<Places, RunError> {
         let geometry = self.geometry.as_deref().map_or(Some(Geometry::default()), Geometry::named);
         let exists = |id: i64| match setup.deployment() {
@@ -220,8 +224,9 @@ impl Written {
             None => (1..=i64::from(setup.spec().servers) + i64::from(setup.spec().observers)).contains(&id),
         };
         let share = |thousandths: u64| u16::try_from(thousandths).ok().filter(|share| *share <= 1000);
-        let place = |&(id, x, y): &(i64, u64, u64)| Some((ServerId(id), share(x)?, share(y)?)).filter(|_| exists(id));
+        let place = |&(id, x, y): &(i64, u64, u64)| Some((ServerId(id), share(x)?, share(y)?));
 
+        require(self.moved.iter().all(|(id, ..)| exists(*id)), "p")?;
         require(self.moved.is_sorted_by(|one, next| one.0 < next.0), "p")?;
         let moved = self.moved.iter().map(place).collect::<Option<_>>().ok_or_else(|| broken("p"))?;
         Ok(Places { geometry: geometry.ok_or_else(|| broken("g"))?, moved })

@@ -156,7 +156,10 @@ impl State {
         };
 
         let mut next = Consequences::new();
-        SERVERS.into_iter().zip(&started).for_each(|(server, step)| state.send(server, step, &mut next, machines));
+        for (server, step) in SERVERS.into_iter().zip(&started) {
+            state.send(server, step, &mut next, machines);
+        }
+
         // The connections are not open yet.
         state.messages.clear();
         state.settle(next, machines).expect("nothing has happened yet");

@@ -67,7 +67,9 @@ impl Report {
         for measure in [Measure::Outage, Measure::WriteWait, Measure::SessionsLost, Measure::LocksLost] {
             all.extend(self.worst(measure).map(|(line, value)| Finding::Worst { measure, line, value }));
         }
-        if let Some((_, us)) = self.worst(Measure::CatchUp).filter(|_| self.deployment.data_mb > 0) {
+        if self.deployment.data_mb > 0
+            && let Some((_, us)) = self.worst(Measure::CatchUp)
+        {
             let timeouts = &self.deployment.timeouts;
             let init_limit_us = u64::from(timeouts.tick_ms) * u64::from(timeouts.init_limit) * 1000;
             all.push(Finding::CatchUp { us, init_limit_us });

@@ -98,6 +98,6 @@ fn of_one_run(deployment: &Deployment, run: &PlannedRun, outcome: TrialOutcome) 
 
 impl fmt::Display for Line {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.situation().words(&Vec::from_iter(self.mentions.iter().map(ToString::to_string))))
+        f.write_str(&self.situation().describe(&Vec::from_iter(self.mentions.iter().map(ToString::to_string))))
     }
 }

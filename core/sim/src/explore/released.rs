@@ -85,8 +85,9 @@ impl Case {
 }
 
 impl Row {
+    /// `None` for a line that a [`Case`] can't express exactly.
     pub(super) fn of(line: &Line) -> Option<Row> {
-        let lasting = |fault: &FaultSpec| Failure::exactly(&fault.what).filter(|_| fault.for_ms.is_none());
+        let lasting = |fault: &FaultSpec| if fault.for_ms.is_none() { Failure::exactly(&fault.what) } else { None };
         let case = match line.situation() {
             Situation::Healthy => Case::Healthy,
             Situation::Single(fault) => Case::Single(lasting(fault)?),
@@ -179,6 +180,6 @@ impl From<Experiment> for ExperimentSpec {
 impl fmt::Display for Case {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let situation = self.situation();
-        f.write_str(&situation.words(&Vec::from_iter(situation.locations().map(ToString::to_string))))
+        f.write_str(&situation.describe(&Vec::from_iter(situation.locations().map(ToString::to_string))))
     }
 }

@@ -32,7 +32,8 @@ pub fn side_by_side<'a>(reports: &[&'a Report]) -> Vec<SharedLine<'a>> {
             }
 
             let shared = &mut all[position];
-            (shared.sides[side], shared.harm) = (Some(line), shared.harm.max(harm));
+            shared.sides[side] = Some(line);
+            shared.harm = shared.harm.max(harm);
             if matches!(apache, Apache::Differs(_)) {
                 shared.apache = apache;
             }

@@ -121,15 +121,18 @@ impl Situation {
         !matches!(self, Situation::Given(_)) && !self.faults().iter().any(is_random)
     }
 
-    /// It in words, with these names for its [locations](Situation::locations).
-    pub(super) fn words(&self, mut names: &[String]) -> String {
+    /// Its description in English, with these names for its [locations](Situation::locations).
+    pub(super) fn describe(&self, mut names: &[String]) -> String {
         let stopped = names.first().cloned().unwrap_or_default();
         let mut parts = Vec::new();
         for FaultSpec { what, after_ms, for_ms } in self.faults() {
             let own = names.split_off(..what.locations().len()).unwrap_or_default();
             let after = if *after_ms > 0 { format!("after {after_ms} ms, ") } else { String::new() };
-            let lasts = for_ms.filter(|_| self.shows_duration(what)).map(|ms| format!(" for {ms} ms"));
-            parts.push(after + &what.words(own) + &lasts.unwrap_or_default());
+            let lasts = match for_ms {
+                Some(ms) if self.shows_duration(what) => format!(" for {ms} ms"),
+                Some(_) | None => String::new(),
+            };
+            parts.push(after + &what.words(own) + &lasts);
         }
 
         match self {

@@ -63,7 +63,9 @@ fn two_sites_depend_on_the_larger_one_and_whole_runs_confirm_each_row() {
 #[test]
 fn a_run_lasts_until_the_sessions_of_a_silent_site_have_expired() {
     let mut deployment = Preset::TieBreaker.deployment();
-    (deployment.timeouts.sync_limit, deployment.load.session_ms, deployment.load.writes_per_second) = (30, 40_000, 1);
+    deployment.timeouts.sync_limit = 30;
+    deployment.load.session_ms = 40_000;
+    deployment.load.writes_per_second = 1;
     let case = Case::Single(Failure::CutOff(Location::Site("A".into())));
     for leader in [1, 5].map(ServerId) {
         let outcome = case.experiment(&deployment, leader, 1).outcome().unwrap();
@@ -104,7 +106,8 @@ fn the_budget_changes_nothing() {
 #[test]
 fn three_servers_do_not_survive_every_pair() {
     let mut deployment = Deployment { leader: Some(ServerId(3)), ..with_servers(3) };
-    (deployment.load.writes_per_second, deployment.sites[0].clients) = (1, 1);
+    deployment.load.writes_per_second = 1;
+    deployment.sites[0].clients = 1;
     let options = Options { seeds: 1, pairs: true, ..Options::default() };
     let report = Exploration::new(&deployment, options).unwrap().finish().unwrap();
 

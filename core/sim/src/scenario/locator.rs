@@ -80,7 +80,7 @@ impl Locator {
         }
 
         let moves_until = |us: u64| ahead.times_us.partition_point(|time| *time <= us);
-        let event = ahead.events.iter().filter(|_| has_event).min_by_key(|(_, us, _)| us.abs_diff(event_us));
+        let event = if has_event { ahead.events.iter().min_by_key(|(_, us, _)| us.abs_diff(event_us)) } else { None };
         let moves = match (event, action) {
             // A little later the message may have arrived.
             (Some((moves, _, Some(sent))), Some(RunAction::Give(Command::Fault(Fault::Message { id, .. })))) => {

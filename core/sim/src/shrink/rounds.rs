@@ -113,10 +113,14 @@ impl Rounds<'_> {
             self.trial.give(Command::HealAll);
             self.trial.give(Command::Partition { groups: vec![group.to_vec(), others] });
         } else {
-            others.into_iter().for_each(|server| self.trial.give(Command::Kill { server }));
+            for server in others {
+                self.trial.give(Command::Kill { server });
+            }
         }
 
-        group.iter().for_each(|&server| self.trial.give(Command::Restart { server }));
+        for &server in group {
+            self.trial.give(Command::Restart { server });
+        }
     }
 
     /// The leader crashes last, so it may have a transaction that nobody else has.
