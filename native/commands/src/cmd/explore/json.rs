@@ -1,20 +1,20 @@
 //! Reports for programs.
 
-use super::verdict::{Unmet, Verdict, link};
+use super::assessment::{Assessment, Unmet, link};
 use serde_json::{Value, json};
 use zebu_core::explore::{Apache, ExperimentSpec, Figure, HOLDS_FOR, Line, Measure, NOT_MODELLED, Stop, TrialOutcome};
 use zebu_core::sim::deployment::Deployment;
 
-pub fn document(verdicts: &[Verdict], lab: &str) -> Value {
+pub fn document(assessments: &[Assessment], lab: &str) -> Value {
     json!({
-        "passed": verdicts.iter().all(Verdict::has_passed),
+        "passed": assessments.iter().all(Assessment::has_passed),
         "holds_for": HOLDS_FOR,
         "not_modelled": NOT_MODELLED,
-        "reports": Value::from_iter(verdicts.iter().map(|verdict| of_verdict(verdict, lab))),
+        "reports": Value::from_iter(assessments.iter().map(|assessment| of_assessment(assessment, lab))),
     })
 }
 
-fn of_verdict(Verdict { report, remarks, unmet }: &Verdict, lab: &str) -> Value {
+fn of_assessment(Assessment { report, remarks, unmet }: &Assessment, lab: &str) -> Value {
     let of_unmet =
         |Unmet { reason, run }: &Unmet| json!({ "reason": reason, "link": run.as_ref().map(|run| link(lab, run)) });
     let of_lines = |lines: &[Line]| Value::from_iter(lines.iter().map(|line| of_line(&report.deployment, line, lab)));

@@ -1,5 +1,6 @@
 //! `zebu explore`: tries every failure of a deployment in the simulator, and prints the report of the lab.
 
+mod assessment;
 mod changes;
 mod error;
 mod json;
@@ -7,11 +8,11 @@ mod requirements;
 mod source;
 mod text;
 mod values;
-mod verdict;
 
 use crate::Build;
 use crate::lab::link::LAB;
 use crate::output::{self, say_error};
+use assessment::Assessment;
 use changes::Changes;
 use error::Error;
 use indicatif::ProgressBar;
@@ -19,7 +20,6 @@ use requirements::Requirements;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use values::Faults;
-use verdict::Verdict;
 use zebu_core::explore::{Exploration, Options};
 use zebu_scenario_file::import::{Import, Remark};
 use zebu_server::support::printable::printable;
@@ -122,20 +122,20 @@ fn print_reports(args: &Args, build: Build) -> Result<ExitCode, Error> {
         plans.push(plan(path, args, build).map_err(|error| error.about(path))?);
     }
 
-    let mut verdicts = Vec::new();
+    let mut assessments = Vec::new();
     for (mut exploration, remarks) in plans {
         advance_with_progress(&mut exploration)?;
         let report = exploration.finish()?;
-        verdicts.push(Verdict { unmet: args.requirements.unmet(&report), report, remarks });
+        assessments.push(Assessment { unmet: args.requirements.unmet(&report), report, remarks });
     }
 
     if args.json {
-        print(&format!("{:#}", json::document(&verdicts, &args.lab)))?;
+        print(&format!("{:#}", json::document(&assessments, &args.lab)))?;
     } else {
         let style = text::Style { lab: &args.lab, links: args.links, has_requirements: args.requirements.exist() };
-        print(&text::document(&verdicts, &style))?;
+        print(&text::document(&assessments, &style))?;
     }
-    Ok(if verdicts.iter().all(Verdict::has_passed) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    Ok(if assessments.iter().all(Assessment::has_passed) { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 fn read(path: &Path, args: &Args, build: Build) -> Result<Import, Error> {

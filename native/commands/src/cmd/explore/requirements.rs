@@ -1,8 +1,8 @@
 //! The options that decide the exit code.
 
+use super::assessment::Unmet;
 use super::error::Error;
 use super::values::{self, time};
-use super::verdict::Unmet;
 use zebu_core::explore::{Conclusion, Figure, Finding, Line, Measure, Report, Scope, Situation};
 use zebu_core::sim::deployment::Location;
 use zebu_core::sim::timed_fault::FaultSpec;

@@ -1,7 +1,7 @@
 //! Reports for people.
 
+use super::assessment::{Assessment, link};
 use super::values::time;
-use super::verdict::{Verdict, link};
 use std::collections::BTreeSet;
 use zebu_core::explore::{
     Apache, Difference, Figure, HOLDS_FOR, Line, Measure, NOT_MODELLED, Report, SharedLine, side_by_side,
@@ -29,31 +29,32 @@ pub struct Style<'a> {
     pub has_requirements: bool,
 }
 
-pub fn document(verdicts: &[Verdict], style: &Style<'_>) -> String {
+pub fn document(assessments: &[Assessment], style: &Style<'_>) -> String {
     let mut paragraphs = Vec::new();
-    for (index, Verdict { report, remarks, .. }) in verdicts.iter().enumerate() {
+    for (index, Assessment { report, remarks, .. }) in assessments.iter().enumerate() {
         let details = setup(report).into_iter().chain(remarks.iter().map(ToString::to_string));
-        paragraphs.push([title(verdicts, index)].into_iter().chain(details.map(|line| format!("  {line}"))).collect());
+        paragraphs
+            .push([title(assessments, index)].into_iter().chain(details.map(|line| format!("  {line}"))).collect());
         paragraphs.push(report.findings().iter().map(ToString::to_string).chain([HOLDS_FOR.into()]).collect());
     }
-    paragraphs.push(table(verdicts, style));
+    paragraphs.push(table(assessments, style));
 
     let how = if style.links { "open its link" } else { "add --links" };
     paragraphs.push(LEGEND.map(String::from).into());
     paragraphs.push(vec![NOT_MODELLED.into(), format!("To watch a row's run, start `zebu lab` and {how}.")]);
 
-    for (index, verdict) in verdicts.iter().enumerate() {
-        if style.has_requirements || !verdict.has_passed() {
-            paragraphs.push(result(&title(verdicts, index), verdict, style.lab));
+    for (index, assessment) in assessments.iter().enumerate() {
+        if style.has_requirements || !assessment.has_passed() {
+            paragraphs.push(result(&title(assessments, index), assessment, style.lab));
         }
     }
     Vec::from_iter(paragraphs.iter().map(|lines| lines.join("\n"))).join("\n\n")
 }
 
 /// Two deployments may have the same name, so they get numbers.
-fn title(verdicts: &[Verdict], index: usize) -> String {
-    let name = &verdicts[index].report.deployment.name;
-    if verdicts.len() > 1 { format!("({}) {name}", index + 1) } else { name.clone() }
+fn title(assessments: &[Assessment], index: usize) -> String {
+    let name = &assessments[index].report.deployment.name;
+    if assessments.len() > 1 { format!("({}) {name}", index + 1) } else { name.clone() }
 }
 
 fn setup(report: &Report) -> Vec<String> {
@@ -108,15 +109,15 @@ fn round_trips(deployment: &Deployment) -> Vec<String> {
 }
 
 /// The failure comes last, since it can be long and have characters of any width.
-fn table(verdicts: &[Verdict], style: &Style<'_>) -> Vec<String> {
+fn table(assessments: &[Assessment], style: &Style<'_>) -> Vec<String> {
     let [upper, lower] = HEADINGS.map(|heading| columns(heading.map(String::from)));
-    let (count, width) = (verdicts.len(), upper.len());
-    let titles = (0..count).map(|index| format!("{:width$}", title(verdicts, index)));
+    let (count, width) = (assessments.len(), upper.len());
+    let titles = (0..count).map(|index| format!("{:width$}", title(assessments, index)));
     let mut out = Vec::from_iter((count > 1).then(|| titles.collect::<String>().trim_end().to_string()));
     out.extend([upper.repeat(count).trim_end().into(), format!("{}{:13}Failure", lower.repeat(count), "Apache")]);
     out.push(format!("{:->width$}", "+-").repeat(count));
 
-    let reports = Vec::from_iter(verdicts.iter().map(|verdict| &verdict.report));
+    let reports = Vec::from_iter(assessments.iter().map(|assessment| &assessment.report));
     let lines = side_by_side(&reports);
     let differences = Vec::from_iter(BTreeSet::from_iter(lines.iter().filter_map(|line| match line.apache {
         Apache::Differs(how) => Some(how),
@@ -202,18 +203,18 @@ fn columns([writes, outage, wait, disconnected, sessions, locks, latency]: [Stri
     format!("{writes:6} {outage:>7} {wait:>7} {disconnected:>7} {sessions:>8} {locks:>5} {latency:>7} | ")
 }
 
-fn result(title: &str, verdict: &Verdict, lab: &str) -> Vec<String> {
-    if verdict.has_passed() {
+fn result(title: &str, assessment: &Assessment, lab: &str) -> Vec<String> {
+    if assessment.has_passed() {
         return vec![format!("PASSED: {title} meets the requirements.")];
     }
 
     let mut lines = vec![format!("FAILED: {title}")];
-    for unmet in verdict.unmet.iter().take(MAX_UNMET) {
+    for unmet in assessment.unmet.iter().take(MAX_UNMET) {
         lines.push(format!("  {}", unmet.reason));
         lines.extend(unmet.run.as_ref().map(|run| format!("    {}", link(lab, run))));
     }
-    if verdict.unmet.len() > MAX_UNMET {
-        lines.push(format!("  and {} more; --json lists all", verdict.unmet.len() - MAX_UNMET));
+    if assessment.unmet.len() > MAX_UNMET {
+        lines.push(format!("  and {} more; --json lists all", assessment.unmet.len() - MAX_UNMET));
     }
     lines
 }

@@ -3,7 +3,7 @@
 use zebu_core::explore::{ExperimentSpec, Report};
 use zebu_scenario_file::import::Remark;
 
-pub struct Verdict {
+pub struct Assessment {
     pub report: Report,
     pub remarks: Vec<Remark>,
     pub unmet: Vec<Unmet>,
@@ -16,7 +16,7 @@ pub struct Unmet {
     pub run: Option<ExperimentSpec>,
 }
 
-impl Verdict {
+impl Assessment {
     pub fn has_passed(&self) -> bool {
         self.unmet.is_empty()
     }
