@@ -162,14 +162,14 @@ pub enum WatchKind {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct History {
     /// The newest first.
-    pub changes: Vec<Change>,
+    pub changes: Vec<ZnodeChange>,
     /// From this time on, the list lacks nothing. `None` if the log is empty.
     pub since_ms: Option<i64>,
 }
 
 /// One change of a path.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Change {
+pub struct ZnodeChange {
     pub zxid: Zxid,
     /// By the leader's clock, since 1970.
     pub at_ms: i64,

@@ -1,6 +1,6 @@
 //! Judges an ensemble by what was found out about its servers.
 
-use super::{Concern, Finding, Health, ServerHealth, Verdict, WriteState};
+use super::{Concern, Finding, Health, ServerHealth, StopVerdict, WriteState};
 use crate::checkup::{Checkup, Disk, Voters};
 use std::collections::BTreeMap;
 use zebu_protocol::collections::BTreeSet;
@@ -81,27 +81,27 @@ impl From<&Checkup> for Examined {
 
 impl Evidence {
     /// Judges whether writes can go on without a server.
-    pub fn can_stop(&self, server: ServerId) -> Verdict {
+    pub fn can_stop(&self, server: ServerId) -> StopVerdict {
         let voters = self.voters();
         if voters.is_empty() {
-            return Verdict::NoMembers;
+            return StopVerdict::NoMembers;
         }
         let others: Servers = voters.iter().copied().filter(|id| *id != server).collect();
 
         if self.quorum_in(&others, Doubt::InFavour).is_none() {
             let is_hopeless = self.lists().all(|list| !list.has_quorum(&others));
-            return if is_hopeless { Verdict::Indispensable } else { Verdict::TooFew(self.faults(&others)) };
+            return if is_hopeless { StopVerdict::Indispensable } else { StopVerdict::TooFew(self.faults(&others)) };
         }
         if !voters.contains(&server) {
-            return Verdict::Observer;
+            return StopVerdict::Observer;
         }
 
         match self.quorum_in(&others, Doubt::Against) {
             Some(quorum) if self.leader().is_some_and(|leader| quorum.contains(&leader)) => {
-                Verdict::QuorumRemains(quorum.into_iter().collect())
+                StopVerdict::QuorumRemains(quorum.into_iter().collect())
             }
-            Some(quorum) => Verdict::Election(quorum.into_iter().collect()),
-            None => Verdict::Unchecked(self.doubts(&others)),
+            Some(quorum) => StopVerdict::Election(quorum.into_iter().collect()),
+            None => StopVerdict::Unchecked(self.doubts(&others)),
         }
     }
 

@@ -11,7 +11,7 @@ mod verdict;
 
 pub use concern::{Concern, Finding};
 pub use evidence::{Evidence, Examined};
-pub use verdict::{Answer, Verdict};
+pub use verdict::{Answer, StopVerdict};
 
 use serde::{Deserialize, Serialize};
 use zebu_protocol::id::ServerId;
@@ -51,7 +51,7 @@ pub struct ServerHealth {
     /// How long its last write took to reach the disk.
     pub sync_us: Option<u64>,
     /// Whether it can be stopped.
-    pub verdict: Verdict,
+    pub verdict: StopVerdict,
 }
 
 impl Health {

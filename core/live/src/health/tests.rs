@@ -48,7 +48,7 @@ fn a_healthy_ensemble_can_spare_a_minority() {
         assert_eq!((answers(&evidence).as_str(), writes), (expected, WriteState::Ready));
         assert_eq!([sure, spare_at_most], [Some(spare); 2]);
     }
-    assert_eq!(three().can_stop(ServerId(3)), Verdict::Election(vec![ServerId(1), ServerId(2)]));
+    assert_eq!(three().can_stop(ServerId(3)), StopVerdict::Election(vec![ServerId(1), ServerId(2)]));
     assert_eq!(answers(&zebu(members(3, "group.1=1:2:3\nweight.1=3"))), "nyy");
 }
 
@@ -98,7 +98,7 @@ fn what_was_not_checked_is_unknown_and_named() {
 
     assert_eq!(answers(&changed(three(), &[1], |server| *server = Concern::NoAnswer.into())), "yuu");
     assert_eq!(answers(&changed(three(), &[1], |server| *server = Concern::Down.into())), "yuu", "others reach it");
-    assert_eq!(Evidence::default().can_stop(ServerId(1)), Verdict::NoMembers);
+    assert_eq!(Evidence::default().can_stop(ServerId(1)), StopVerdict::NoMembers);
 }
 
 #[test]

@@ -16,7 +16,7 @@ pub enum Answer {
 /// The reason for the answer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Verdict {
+pub enum StopVerdict {
     /// It has no vote.
     Observer,
     /// These other voters are a quorum.
@@ -33,25 +33,25 @@ pub enum Verdict {
     NoMembers,
 }
 
-impl Verdict {
+impl StopVerdict {
     /// Yes, no or unknown.
     pub fn answer(&self) -> Answer {
         match self {
-            Verdict::Observer | Verdict::QuorumRemains(_) | Verdict::Election(_) => Answer::Yes,
-            Verdict::Indispensable | Verdict::TooFew(_) => Answer::No,
-            Verdict::Unchecked(_) | Verdict::NoMembers => Answer::Unknown,
+            StopVerdict::Observer | StopVerdict::QuorumRemains(_) | StopVerdict::Election(_) => Answer::Yes,
+            StopVerdict::Indispensable | StopVerdict::TooFew(_) => Answer::No,
+            StopVerdict::Unchecked(_) | StopVerdict::NoMembers => Answer::Unknown,
         }
     }
 
     /// What speaks against "yes".
     pub fn findings(&self) -> &[Finding] {
         match self {
-            Verdict::TooFew(findings) | Verdict::Unchecked(findings) => findings,
-            Verdict::Observer
-            | Verdict::QuorumRemains(_)
-            | Verdict::Election(_)
-            | Verdict::Indispensable
-            | Verdict::NoMembers => &[],
+            StopVerdict::TooFew(findings) | StopVerdict::Unchecked(findings) => findings,
+            StopVerdict::Observer
+            | StopVerdict::QuorumRemains(_)
+            | StopVerdict::Election(_)
+            | StopVerdict::Indispensable
+            | StopVerdict::NoMembers => &[],
         }
     }
 }
@@ -67,26 +67,26 @@ impl Answer {
     }
 }
 
-impl fmt::Display for Verdict {
+impl fmt::Display for StopVerdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let servers =
             |ids: &[ServerId]| format!("{} {}", if ids.len() == 1 { "server" } else { "servers" }, listed(ids));
         let findings = self.findings().iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
         match self {
-            Verdict::Observer => f.write_str("it has no vote; only its own clients have to reconnect"),
-            Verdict::QuorumRemains(ids) => write!(f, "a quorum remains: {}", servers(ids)),
-            Verdict::Election(ids) => {
+            StopVerdict::Observer => f.write_str("it has no vote; only its own clients have to reconnect"),
+            StopVerdict::QuorumRemains(ids) => write!(f, "a quorum remains: {}", servers(ids)),
+            StopVerdict::Election(ids) => {
                 write!(f, "a quorum remains: {}. Then writes pause for an election", servers(ids))
             }
-            Verdict::Indispensable => f.write_str("this ensemble has no quorum without it, so writes would fail"),
-            Verdict::TooFew(_) => write!(f, "the others are no working quorum: {findings}"),
-            Verdict::Unchecked(all) => {
+            StopVerdict::Indispensable => f.write_str("this ensemble has no quorum without it, so writes would fail"),
+            StopVerdict::TooFew(_) => write!(f, "the others are no working quorum: {findings}"),
+            StopVerdict::Unchecked(all) => {
                 let mut remedies: Vec<String> = all.iter().filter_map(|finding| finding.concern.remedy()).collect();
                 remedies.sort();
                 remedies.dedup();
                 write!(f, "not everything could be checked: {findings}. {}", remedies.join(". "))
             }
-            Verdict::NoMembers => f.write_str(
+            StopVerdict::NoMembers => f.write_str(
                 "the members of the ensemble can't be read. A listed server must serve clients, and allow conf or a \
                  session",
             ),

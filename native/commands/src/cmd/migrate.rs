@@ -5,7 +5,7 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use zebu_server::config_file::{Finding, JavaArgs, Verdict, ZooCfg};
+use zebu_server::config_file::{Finding, JavaArgs, SettingVerdict, ZooCfg};
 use zebu_server::kerberos::Acceptor;
 use zebu_server::store::dir::Dirs;
 use zebu_server::tls::{PortTls, Severity};
@@ -104,7 +104,7 @@ impl Report {
 
     fn text(&self) -> String {
         let mut lines = Vec::new();
-        let mut counts: BTreeMap<Verdict, usize> = BTreeMap::new();
+        let mut counts: BTreeMap<SettingVerdict, usize> = BTreeMap::new();
         for findings in self.findings.chunk_by(|one, next| one.origin.source() == next.origin.source()) {
             lines.extend(findings.first().map(|finding| finding.origin.source()));
             for Finding { origin, setting, key, verdict, reason } in findings {

@@ -2,7 +2,7 @@
 //!
 //! The lists are separated by spaces. A `*` at the end of a name stands for any text.
 
-use super::finding::Verdict;
+use super::finding::SettingVerdict;
 
 fn listed(list: &str, key: &str) -> bool {
     list.split_whitespace().any(|name| name.strip_suffix('*').map_or(name == key, |prefix| key.starts_with(prefix)))
@@ -35,90 +35,94 @@ pub fn is_file_only_protection(key: &str) -> bool {
     listed("sslQuorum quorum.auth.*", key)
 }
 
-const UNREAD: &[(&str, Verdict, &str)] = &[
-    ("audit.*", Verdict::Refused, "unknown key; the keys for the audit log are audit.enable and audit.file"),
+const UNREAD: &[(&str, SettingVerdict, &str)] = &[
+    ("audit.*", SettingVerdict::Refused, "unknown key; the keys for the audit log are audit.enable and audit.file"),
     (
         "com.sun.net.ssl.checkRevocation",
-        Verdict::Refused,
+        SettingVerdict::Refused,
         "Zebu doesn't download revocation lists; remove the setting, and set ssl.crl.location or \
          ssl.quorum.crl.location to a file with the lists",
     ),
     (
         "requireClientAuthScheme",
-        Verdict::Ignored,
+        SettingVerdict::Ignored,
         "this key exists in neither Zebu nor Apache ZooKeeper; to require SASL, set sessionRequireClientSASLAuth=true",
     ),
     (
         "syncEnabled observer.syncEnabled",
-        Verdict::Irrelevant,
+        SettingVerdict::Irrelevant,
         "Zebu's observers always write to disk; to skip the disk syncs, set forceSync=no on the observer",
     ),
     (
         "connectToLearnerMasterLimit",
-        Verdict::Ignored,
+        SettingVerdict::Ignored,
         "Zebu uses cnxTimeout to limit each attempt to connect to the leader; set cnxTimeout instead, in milliseconds",
     ),
     (
         "leader.maxTimeToWaitForEpoch",
-        Verdict::Ignored,
+        SettingVerdict::Ignored,
         "in Zebu, a new leader waits up to initLimit ticks for its followers. Remove this setting from your Apache \
          servers before a Zebu server joins their ensemble",
     ),
     (
         "leader.maxConcurrentSnapSyncs leader.maxConcurrentDiffSyncs",
-        Verdict::Ignored,
+        SettingVerdict::Ignored,
         "a Zebu leader synchronises any number of servers at once; to limit its load, start the servers one at a time",
     ),
     (
         "forceSnapshotSync",
-        Verdict::Ignored,
+        SettingVerdict::Ignored,
         "Zebu uses commitLogCount and snapshotSizeFactor to decide when a follower or observer gets a snapshot",
     ),
     (
         "closeSessionTxn.enabled",
-        Verdict::Ignored,
+        SettingVerdict::Ignored,
         "a Zebu leader always writes closeSession transactions in the format of ZooKeeper 3.6 and later",
     ),
     (
         "inlineConnections inlineSync",
-        Verdict::Ignored,
+        SettingVerdict::Ignored,
         "this setting of earlier Zebu versions has no effect; remove it",
     ),
-    ("nio.num*", Verdict::Irrelevant, "it tunes internals of Apache's server; Zebu has the key clientThreads"),
-    ("auditlog.*", Verdict::Ignored, "to write the audit log to a file, set audit.file"),
-    ("serverCnxnFactory", Verdict::Irrelevant, "Zebu always uses its own network code, which also supports TLS"),
+    ("nio.num*", SettingVerdict::Irrelevant, "it tunes internals of Apache's server; Zebu has the key clientThreads"),
+    ("auditlog.*", SettingVerdict::Ignored, "to write the audit log to a file, set audit.file"),
+    ("serverCnxnFactory", SettingVerdict::Irrelevant, "Zebu always uses its own network code, which also supports TLS"),
     (
         "log.* root.logger console.threshold tracelog.*",
-        Verdict::Irrelevant,
+        SettingVerdict::Irrelevant,
         "Zebu logs to standard error; set the log level with --log",
     ),
-    ("jmx.* jvm.pause.* jaasLoginRenew", Verdict::Irrelevant, "Zebu doesn't use a Java virtual machine"),
-    ("kerberos.*", Verdict::Ignored, "Zebu has no such setting for Kerberos; remove it"),
-    ("quorum.auth.kerberos.*", Verdict::Ignored, "Zebu doesn't support Kerberos between servers; remove the setting"),
-    ("kinit", Verdict::Irrelevant, "Zebu never runs kinit, since it requests no Kerberos tickets"),
+    ("jmx.* jvm.pause.* jaasLoginRenew", SettingVerdict::Irrelevant, "Zebu doesn't use a Java virtual machine"),
+    ("kerberos.*", SettingVerdict::Ignored, "Zebu has no such setting for Kerberos; remove it"),
+    (
+        "quorum.auth.kerberos.*",
+        SettingVerdict::Ignored,
+        "Zebu doesn't support Kerberos between servers; remove the setting",
+    ),
+    ("kinit", SettingVerdict::Irrelevant, "Zebu never runs kinit, since it requests no Kerberos tickets"),
     (
         "requireKerberosConfig",
-        Verdict::Irrelevant,
+        SettingVerdict::Irrelevant,
         "if the JAAS file uses Kerberos, Zebu always requires a default realm",
     ),
     (
         "security.auth_to_local java.security.krb5.conf java.security.krb5.realm",
-        Verdict::Irrelevant,
+        SettingVerdict::Irrelevant,
         "this setting applies only if the JAAS file uses Kerberos",
     ),
     (
         "client.secure clientCnxnSocket sasl.client* request.timeout disableAutoWatchReset",
-        Verdict::Irrelevant,
+        SettingVerdict::Irrelevant,
         "it is a setting of the Java client",
     ),
     (
         "tcpKeepAlive leader.nodelay follower.nodelay",
-        Verdict::Irrelevant,
+        SettingVerdict::Irrelevant,
         "connections between servers always use TCP keepalive and TCP_NODELAY",
     ),
     (
         "clientTcpKeepAlive",
-        Verdict::Irrelevant,
+        SettingVerdict::Irrelevant,
         "Zebu detects dead clients without TCP keepalive, by their session timeout",
     ),
     (
@@ -130,17 +134,17 @@ const UNREAD: &[(&str, Verdict, &str)] = &[
          pathStats.* request_stale_* request_throttler.shutdownTimeout quorum.cnxn.threads.size \
          observerMaster.sizeLimit follower.skipLearnerRequestToNextProcessor multiAddress.reachability* \
          forward_learner_requests_to_commit_processor_disabled",
-        Verdict::Irrelevant,
+        SettingVerdict::Irrelevant,
         "it tunes internals of Apache's server",
     ),
 ];
 
 /// The verdict for a key that the parser has not read; `None` if the key is unknown.
-pub fn unread(key: &str, value: &str) -> Option<(Verdict, &'static str)> {
+pub fn unread(key: &str, value: &str) -> Option<(SettingVerdict, &'static str)> {
     let &(_, verdict, reason) = UNREAD.iter().find(|(list, ..)| listed(list, key))?;
     let is_off = value.is_empty() || value.eq_ignore_ascii_case("false");
-    Some(if verdict == Verdict::Refused && is_off {
-        (Verdict::Irrelevant, "the setting is empty or false, so it has no effect")
+    Some(if verdict == SettingVerdict::Refused && is_off {
+        (SettingVerdict::Irrelevant, "the setting is empty or false, so it has no effect")
     } else {
         (verdict, reason)
     })

@@ -4,7 +4,7 @@ use super::origin::Origin;
 
 /// What a server does with a setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Verdict {
+pub enum SettingVerdict {
     /// It takes effect.
     Supported,
     /// It takes effect, and the server warns about how.
@@ -21,17 +21,17 @@ pub enum Verdict {
     Unchecked,
 }
 
-impl Verdict {
+impl SettingVerdict {
     /// Its name in reports.
     pub fn name(self) -> &'static str {
         match self {
-            Verdict::Supported => "supported",
-            Verdict::Adjusted => "adjusted",
-            Verdict::Overridden => "overridden",
-            Verdict::Irrelevant => "irrelevant",
-            Verdict::Ignored => "ignored",
-            Verdict::Refused => "refused",
-            Verdict::Unchecked => "unchecked",
+            SettingVerdict::Supported => "supported",
+            SettingVerdict::Adjusted => "adjusted",
+            SettingVerdict::Overridden => "overridden",
+            SettingVerdict::Irrelevant => "irrelevant",
+            SettingVerdict::Ignored => "ignored",
+            SettingVerdict::Refused => "refused",
+            SettingVerdict::Unchecked => "unchecked",
         }
     }
 }
@@ -46,14 +46,19 @@ pub struct Finding {
     /// The key of `zoo.cfg` under which it takes effect, if it was written differently.
     pub key: Option<String>,
     /// What the server does with it.
-    pub verdict: Verdict,
+    pub verdict: SettingVerdict,
     /// Why; empty if there is nothing to explain.
     pub reason: String,
 }
 
 impl Finding {
     /// A finding without another key.
-    pub fn new(origin: Origin, setting: impl Into<String>, verdict: Verdict, reason: impl Into<String>) -> Finding {
+    pub fn new(
+        origin: Origin,
+        setting: impl Into<String>,
+        verdict: SettingVerdict,
+        reason: impl Into<String>,
+    ) -> Finding {
         Finding { origin, setting: setting.into(), key: None, verdict, reason: reason.into() }
     }
 }

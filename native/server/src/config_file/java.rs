@@ -1,7 +1,7 @@
 //! Collects the Java properties that Apache's start scripts would pass to the server.
 
 use super::error::ConfigError;
-use super::finding::{Finding, Verdict};
+use super::finding::{Finding, SettingVerdict};
 use super::origin::Origin;
 use super::shell::{Shell, Word};
 use super::text;
@@ -104,11 +104,14 @@ impl JavaSettings {
             let is_list = lists.contains(&name.as_str());
             let is_setting = |word: &Word| word.text.starts_with("-Dzookeeper.") || word.text.starts_with("-Djute.");
             let (verdict, reason) = if is_list {
-                (Verdict::Irrelevant, "this line adds no Java option, or a later line overwrites the variable")
+                (SettingVerdict::Irrelevant, "this line adds no Java option, or a later line overwrites the variable")
             } else if name != "CLIENT_JVMFLAGS" && shell.words(name).iter().any(is_setting) {
-                (Verdict::Ignored, "Zebu doesn't read this variable; add its options to SERVER_JVMFLAGS or JVMFLAGS")
+                (
+                    SettingVerdict::Ignored,
+                    "Zebu doesn't read this variable; add its options to SERVER_JVMFLAGS or JVMFLAGS",
+                )
             } else {
-                (Verdict::Irrelevant, "this variable is not passed to the server as a Java option")
+                (SettingVerdict::Irrelevant, "this variable is not passed to the server as a Java option")
             };
             // The options of a list that spans lines have their own findings.
             let is_last =
@@ -125,17 +128,17 @@ impl JavaSettings {
     fn add(&mut self, Word { origin, text, doubt }: Word) {
         let (option, value) = text.split_once('=').unwrap_or((&text, ""));
         let (setting, verdict, reason) = if text.is_empty() {
-            ("a variable", Verdict::Ignored, doubt.unwrap_or_default())
+            ("a variable", SettingVerdict::Ignored, doubt.unwrap_or_default())
         } else if option.contains(Word::COMPUTED) && (option.starts_with("-D") || !option.starts_with('-')) {
             (
                 option,
-                Verdict::Refused,
+                SettingVerdict::Refused,
                 "only a shell can compute these options, and Zebu runs no shell; use literal values".into(),
             )
         } else if option.starts_with('@') || option == "-XX:VMOptionsFile" {
             (
                 option,
-                Verdict::Refused,
+                SettingVerdict::Refused,
                 "Java argument files are not read; copy the options from the file into JVMFLAGS".into(),
             )
         } else if let Some(name) = option.strip_prefix("-D") {
@@ -146,13 +149,13 @@ impl JavaSettings {
         {
             (
                 option,
-                Verdict::Refused,
+                SettingVerdict::Refused,
                 "the option must begin with -D; remove quotes from within the variable's value".into(),
             )
         } else {
             // A word without a dash may be the rest of a password.
             let shown = if option.starts_with('-') { option } else { "an argument" };
-            (shown, Verdict::Irrelevant, "Zebu doesn't use a Java virtual machine".into())
+            (shown, SettingVerdict::Irrelevant, "Zebu doesn't use a Java virtual machine".into())
         };
         self.findings.push(Finding::new(origin, setting, verdict, reason));
     }

@@ -40,7 +40,7 @@ pub mod words;
 mod zoo_cfg;
 
 pub use error::ConfigError;
-pub use finding::{Finding, Verdict};
+pub use finding::{Finding, SettingVerdict};
 pub use jaas::{login, users_in};
 pub use java::{JavaArgs, JavaSettings};
 pub use kerberos::KerberosCfg;

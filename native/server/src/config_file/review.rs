@@ -4,7 +4,7 @@
 
 use super::apache_keys;
 use super::error::ConfigError;
-use super::finding::{Finding, Verdict};
+use super::finding::{Finding, SettingVerdict};
 use super::jaas;
 use super::java::{IGNORE_HINT, JavaSettings};
 use super::keys::{bare, needs_exact_case};
@@ -61,7 +61,7 @@ pub fn run<T>(
         run.settings.iter().map(|setting| run.judge(setting, &usage, last.is_ok())).collect();
     findings.extend(java.findings);
     findings.sort_by_key(|finding| (line_in(file, finding).is_none(), finding.origin.clone()));
-    let refused = findings.iter().find(|finding| finding.verdict == Verdict::Refused);
+    let refused = findings.iter().find(|finding| finding.verdict == SettingVerdict::Refused);
     let result = first_error.map_or(last, Err).and_then(|parsed| refused.map_or(Ok(parsed), |f| Err(refusal(file, f))));
     Review { result, findings, problems: run.problems }
 }
@@ -70,9 +70,13 @@ pub fn run<T>(
 pub fn warnings(file: &Path, findings: &[Finding]) -> Vec<String> {
     let warning = |finding: &Finding| {
         let ignored = match finding.verdict {
-            Verdict::Adjusted => "",
-            Verdict::Ignored => " is ignored",
-            Verdict::Supported | Verdict::Overridden | Verdict::Irrelevant | Verdict::Refused | Verdict::Unchecked => {
+            SettingVerdict::Adjusted => "",
+            SettingVerdict::Ignored => " is ignored",
+            SettingVerdict::Supported
+            | SettingVerdict::Overridden
+            | SettingVerdict::Irrelevant
+            | SettingVerdict::Refused
+            | SettingVerdict::Unchecked => {
                 return None;
             }
         };
@@ -105,11 +109,11 @@ fn refuse(zoo_cfg: &Path, setting: &mut Setting, error: ConfigError) -> ConfigEr
         }
         other => other.to_string(),
     };
-    setting.state = State::Decided(Verdict::Refused, reason.clone());
+    setting.state = State::Decided(SettingVerdict::Refused, reason.clone());
     if setting.entry.is_in_file() {
         error
     } else {
-        refusal(zoo_cfg, &setting.finding(Some(setting.key()), Verdict::Refused, reason))
+        refusal(zoo_cfg, &setting.finding(Some(setting.key()), SettingVerdict::Refused, reason))
     }
 }
 
@@ -157,8 +161,9 @@ impl Run<'_> {
             self.id = IdSource::Guess;
         } else if let ConfigError::Missing { key, what, .. } = &mut error {
             for setting in self.settings.iter().filter(|setting| mistakes::resembles(setting.key(), key)) {
-                is_consequence |= matches!(setting.state, State::Decided(Verdict::Refused, _));
-                let Finding { origin, setting: written, .. } = setting.finding(None, Verdict::Ignored, String::new());
+                is_consequence |= matches!(setting.state, State::Decided(SettingVerdict::Refused, _));
+                let Finding { origin, setting: written, .. } =
+                    setting.finding(None, SettingVerdict::Ignored, String::new());
                 let doubt =
                     if let State::Uncertain(doubt) = &setting.state { doubt } else { "Zebu can't use that setting" };
                 what.push_str(&format!(" ({origin} has {written}, but {doubt})"));
@@ -182,38 +187,39 @@ impl Run<'_> {
         let (verdict, reason) = match (&setting.state, known.as_deref()) {
             (State::Decided(verdict, reason), _) => (*verdict, reason.clone()),
             (_, None) if usage.is_expanded(&setting.entry) => {
-                (Verdict::Supported, "the JAAS configuration uses it".into())
+                (SettingVerdict::Supported, "the JAAS configuration uses it".into())
             }
             (State::Foreign, Some(known)) => {
                 let prefix = if apache_keys::has_no_prefix(known) { "" } else { "zookeeper." };
-                (Verdict::Ignored, format!("the property must be named {prefix}{known}, as in Apache ZooKeeper"))
+                (SettingVerdict::Ignored, format!("the property must be named {prefix}{known}, as in Apache ZooKeeper"))
             }
-            (State::Foreign, None) => (Verdict::Irrelevant, "it is not a property of ZooKeeper".into()),
+            (State::Foreign, None) => (SettingVerdict::Irrelevant, "it is not a property of ZooKeeper".into()),
             (State::Uncertain(doubt), Some(known)) => {
-                (Verdict::Refused, format!("{doubt}; use a literal value, or move {known} to zoo.cfg"))
+                (SettingVerdict::Refused, format!("{doubt}; use a literal value, or move {known} to zoo.cfg"))
             }
             (State::Active, Some(known)) => match usage.note(key) {
-                Some(note) => (Verdict::Adjusted, note),
+                Some(note) => (SettingVerdict::Adjusted, note),
                 None if known == key && setting.entry.is_in_file() && apache_keys::has_no_prefix(key) => (
-                    Verdict::Supported,
+                    SettingVerdict::Supported,
                     format!(
                         "Zebu applies this line, but Apache ZooKeeper ignores it and needs the Java option -D{key} \
                          instead"
                     ),
                 ),
-                None if known == key => (Verdict::Supported, String::new()),
-                None if self.settings.iter().any(|other| other.key() == known && other.state == State::Active) => {
-                    (Verdict::Ignored, format!("keys are case-sensitive, and the correctly spelled {known} is set too"))
-                }
+                None if known == key => (SettingVerdict::Supported, String::new()),
+                None if self.settings.iter().any(|other| other.key() == known && other.state == State::Active) => (
+                    SettingVerdict::Ignored,
+                    format!("keys are case-sensitive, and the correctly spelled {known} is set too"),
+                ),
                 None if needs_exact_case(known) => {
-                    (Verdict::Ignored, format!("keys are case-sensitive; write {known}"))
+                    (SettingVerdict::Ignored, format!("keys are case-sensitive; write {known}"))
                 }
                 // Apache's server ignores the line. Applying it could move the data or change who has access.
-                None => (Verdict::Refused, spelling::wrong_case(known)),
+                None => (SettingVerdict::Refused, spelling::wrong_case(known)),
             },
             (State::Active | State::Uncertain(_), None) if is_complete => unread(setting, usage),
             (State::Active | State::Uncertain(_), None) => {
-                (Verdict::Unchecked, "this setting can't be checked yet; correct the errors first".into())
+                (SettingVerdict::Unchecked, "this setting can't be checked yet; correct the errors first".into())
             }
         };
         setting.finding(known.as_deref(), verdict, reason)
@@ -221,14 +227,14 @@ impl Run<'_> {
 }
 
 /// The verdict for a setting that the parser never asked for.
-fn unread(setting: &Setting, usage: &Usage) -> (Verdict, String) {
+fn unread(setting: &Setting, usage: &Usage) -> (SettingVerdict, String) {
     let (key, value) = (setting.key(), &setting.entry.value);
     if let Some((verdict, reason)) = apache_keys::unread(key, value) {
         return (verdict, reason.into());
     }
     if let Some(known) = spelling::inner_key(&setting.entry).and_then(|inner| usage.spelling(inner)) {
-        return (Verdict::Refused, spelling::extra_characters(&known));
+        return (SettingVerdict::Refused, spelling::extra_characters(&known));
     }
     let hint = usage.similar(key).map_or(String::new(), |similar| format!("; did you mean {similar}?"));
-    (Verdict::Ignored, format!("unknown key{hint}"))
+    (SettingVerdict::Ignored, format!("unknown key{hint}"))
 }

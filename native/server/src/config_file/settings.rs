@@ -1,7 +1,7 @@
 //! Merges the entries of `zoo.cfg` and Java properties into one list, with the precedence of Apache's server.
 
 use super::apache_keys::{has_no_prefix, is_file_only, is_file_only_protection};
-use super::finding::{Finding, Verdict};
+use super::finding::{Finding, SettingVerdict};
 use super::java::Property;
 use super::keys::bare;
 use super::origin::Origin;
@@ -30,7 +30,7 @@ pub enum State {
     /// No: it is a Java property that Apache's server doesn't read.
     Foreign,
     /// No: it already has this verdict.
-    Decided(Verdict, String),
+    Decided(SettingVerdict, String),
 }
 
 impl Setting {
@@ -41,9 +41,9 @@ impl Setting {
 
     /// A finding about it. `key` is the key as the parser knows it. Without one the value is left out, since it may be
     /// a password under an unknown name.
-    pub fn finding(&self, key: Option<&str>, verdict: Verdict, reason: String) -> Finding {
+    pub fn finding(&self, key: Option<&str>, verdict: SettingVerdict, reason: String) -> Finding {
         let name = format!("{}{}", if self.entry.is_in_file() { "" } else { "-D" }, self.entry.key);
-        let applies = matches!(verdict, Verdict::Supported | Verdict::Adjusted);
+        let applies = matches!(verdict, SettingVerdict::Supported | SettingVerdict::Adjusted);
         let other = key.filter(|key| applies && *key != name).map(String::from);
         let setting = if key.is_some() { format!("{name}={}", self.entry.shown_value()) } else { name };
         Finding { origin: self.origin.clone(), setting, key: other, verdict, reason }
@@ -78,7 +78,7 @@ pub fn merge(file: &Path, entries: Vec<Entry>, properties: Vec<Property>) -> Vec
     }
     for (index, setting) in all.iter_mut().enumerate().filter(|(_, setting)| counts(setting)) {
         if let Some((.., origin)) = winners.get(setting.key()).filter(|(_, winner, _)| *winner != index) {
-            setting.state = State::Decided(Verdict::Overridden, format!("{origin} takes precedence"));
+            setting.state = State::Decided(SettingVerdict::Overridden, format!("{origin} takes precedence"));
         }
         // Container images copy this value from a variable, often with its quotes. No word contains a quote.
         if setting.key() == "4lw.commands.whitelist" {
@@ -94,14 +94,14 @@ fn of_property(Property { origin, name, value, doubt }: Property, entries: &[Ent
     let state = if is_file_only(key) {
         let is_promise = is_file_only_protection(key) && value.eq_ignore_ascii_case("true");
         let verdict = match (entries.iter().any(|entry| bare(&entry.key) == key), is_promise) {
-            (true, _) => Verdict::Overridden,
-            (false, true) => Verdict::Refused,
-            (false, false) => Verdict::Ignored,
+            (true, _) => SettingVerdict::Overridden,
+            (false, true) => SettingVerdict::Refused,
+            (false, false) => SettingVerdict::Ignored,
         };
         State::Decided(verdict, format!("{key} is only read from zoo.cfg, as in Apache's server; set it there"))
     } else if let Some(doubt) = doubt.clone().filter(|_| name.starts_with("java.net.preferIPv")) {
         // Without it, the server uses both families.
-        State::Decided(Verdict::Ignored, doubt)
+        State::Decided(SettingVerdict::Ignored, doubt)
     } else if has_no_prefix(key) == (key == name) || key == "fsync.warningthresholdms" {
         doubt.map_or(State::Active, State::Uncertain)
     } else {

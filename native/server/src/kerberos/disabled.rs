@@ -1,6 +1,6 @@
 //! Replaces Kerberos in a build without the feature `kerberos`. Its settings are refused, so these types have no values.
 
-use super::outcome::{KerberosError, LoginError, Progress};
+use super::outcome::{KerberosError, LoginError, LoginStep};
 use crate::config_file::KerberosCfg;
 
 /// Would have the server's key.
@@ -20,7 +20,7 @@ impl Acceptor {
 pub enum Exchange {}
 
 impl Exchange {
-    pub fn respond(&mut self, _: &[u8]) -> Result<Progress, LoginError> {
+    pub fn respond(&mut self, _: &[u8]) -> Result<LoginStep, LoginError> {
         match *self {}
     }
 }

@@ -2,7 +2,7 @@
 
 use super::environment;
 use super::names::NameRules;
-use super::outcome::{KerberosError, LoginError, Progress};
+use super::outcome::{KerberosError, LoginError, LoginStep};
 use crate::config_file::KerberosCfg;
 use bytes::Bytes;
 use libgssapi::context::{CtxFlags, SecurityContext as _, ServerCtx};
@@ -91,7 +91,7 @@ impl Exchange {
     ///
     /// # Errors
     /// See [`LoginError`].
-    pub fn respond(&mut self, token: &[u8]) -> Result<Progress, LoginError> {
+    pub fn respond(&mut self, token: &[u8]) -> Result<LoginStep, LoginError> {
         let (awaited, mut context) = self.state.take().ok_or(LoginError::Unexpected)?;
         if token.len() > MAX_TOKEN {
             return Err(LoginError::TooLarge(token.len()));
@@ -106,11 +106,11 @@ impl Exchange {
                 (_, false) => return Err(LoginError::Unexpected),
             },
             (Awaited::Acknowledgement, true) => (Awaited::SecurityLayer, offer(&mut context)?),
-            (Awaited::SecurityLayer, false) => return self.user(context, token).map(Progress::Authenticated),
+            (Awaited::SecurityLayer, false) => return self.user(context, token).map(LoginStep::Authenticated),
             (Awaited::Acknowledgement, false) | (Awaited::SecurityLayer, true) => return Err(LoginError::Unexpected),
         };
         self.state = Some((next, context));
-        Ok(Progress::Challenge(Bytes::copy_from_slice(&challenge)))
+        Ok(LoginStep::Challenge(Bytes::copy_from_slice(&challenge)))
     }
 
     fn user(&self, mut context: ServerCtx, token: &[u8]) -> Result<String, LoginError> {

@@ -16,4 +16,4 @@ mod outcome;
 pub use disabled::{Acceptor, Exchange};
 #[cfg(feature = "kerberos")]
 pub use gssapi::{Acceptor, Exchange};
-pub use outcome::{KerberosError, Progress};
+pub use outcome::{KerberosError, LoginStep};

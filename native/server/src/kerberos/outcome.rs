@@ -5,7 +5,7 @@ use std::io;
 use std::path::PathBuf;
 
 /// The result of a valid token.
-pub enum Progress {
+pub enum LoginStep {
     /// The client has to answer this token.
     Challenge(Bytes),
     /// The client has proved that it is the user with this name in ACLs.

@@ -1,6 +1,6 @@
 //! Logs which directories and settings a server uses, so that a wrong path or a lost setting is noticed at the start.
 
-use crate::config_file::{AuditTarget, Finding, Verdict, ZooCfg};
+use crate::config_file::{AuditTarget, Finding, SettingVerdict, ZooCfg};
 use crate::support::memory_limit::usable_memory;
 use std::path::Path;
 use tracing::info;
@@ -46,7 +46,9 @@ pub fn log(cfg: &ZooCfg, findings: &[Finding]) {
         info!("Kerberos for clients: principal {}, keytab {}", kerberos.principal, kerberos.keytab.display());
     }
     let own = cfg.file.display().to_string();
-    let applied = findings.iter().filter(|finding| matches!(finding.verdict, Verdict::Supported | Verdict::Adjusted));
+    let applied = findings
+        .iter()
+        .filter(|finding| matches!(finding.verdict, SettingVerdict::Supported | SettingVerdict::Adjusted));
     let others: Vec<_> =
         applied.map(|f| (f.origin.source(), f.setting.as_str())).filter(|(source, _)| *source != own).collect();
     for group in others.chunk_by(|one, next| one.0 == next.0) {

@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn shortened_data_ends_with_an_ellipsis_() {
+    fn shortened_data_ends_with_an_ellipsis() {
         for (data, most, shown) in
             [("abcdef", 6, "abcdef"), ("abcdefg", 6, "abc…"), ("a锁锁", 6, "a…"), ("abc", 0, "…")]
         {

@@ -21,7 +21,7 @@ pub type AclCheck = Box<dyn Fn(&[Acl]) -> bool + Send>;
 
 /// Whether a stream may continue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum AclVerdict {
     Permitted,
     /// More ACLs have to be checked first.
     Open,
@@ -69,7 +69,7 @@ impl Guard {
     }
 
     /// Checks the next ACLs of the tree. While the server doesn't serve, a snapshot can replace its tree.
-    pub fn judge<R: ReadStore>(&mut self, server: &Server<R>) -> Verdict {
+    pub fn judge<R: ReadStore>(&mut self, server: &Server<R>) -> AclVerdict {
         match self.checked {
             Some(_) => self.seen = None,
             None => self.look_at_tree(server),
@@ -77,9 +77,9 @@ impl Guard {
         self.check_next();
 
         match (self.is_denied, self.is_checking()) {
-            (true, _) => Verdict::Denied,
-            (false, true) => Verdict::Open,
-            (false, false) => Verdict::Permitted,
+            (true, _) => AclVerdict::Denied,
+            (false, true) => AclVerdict::Open,
+            (false, false) => AclVerdict::Permitted,
         }
     }
 
@@ -153,7 +153,7 @@ mod tests {
     fn nothing_is_permitted_until_all_acls_are_checked_in_steps() {
         for count in [2 * STEP, 20 * STEP] {
             let server = server_with(count);
-            for (denied, expected) in [(count - 1, Verdict::Denied), (count, Verdict::Permitted)] {
+            for (denied, expected) in [(count - 1, AclVerdict::Denied), (count, AclVerdict::Permitted)] {
                 let (calls, denied) = (Arc::new(AtomicUsize::new(0)), denied.to_string());
                 let counter = calls.clone();
                 let mut guard = Guard::new(Box::new(move |acl| {
@@ -163,7 +163,7 @@ mod tests {
 
                 let verdicts = std::iter::repeat_with(|| guard.judge(&server));
                 let mut verdicts = verdicts.inspect(|_| assert!(calls.swap(0, Relaxed) <= STEP));
-                assert_eq!(verdicts.find(|verdict| *verdict != Verdict::Open), Some(expected));
+                assert_eq!(verdicts.find(|verdict| *verdict != AclVerdict::Open), Some(expected));
             }
         }
     }

@@ -2,7 +2,7 @@
 //! gap.
 
 use super::filter::Filter;
-use super::guard::{AclCheck, Guard, Verdict};
+use super::guard::{AclCheck, AclVerdict, Guard};
 use super::observer::Observer;
 use bytes::Bytes;
 use futures_core::Stream;
@@ -230,9 +230,9 @@ impl Reader {
             }
             self.filter = filter;
         }
-        let verdict = self.guard.as_mut().map_or(Verdict::Permitted, |guard| guard.judge(server));
-        if verdict != Verdict::Permitted {
-            return verdict == Verdict::Open;
+        let verdict = self.guard.as_mut().map_or(AclVerdict::Permitted, |guard| guard.judge(server));
+        if verdict != AclVerdict::Permitted {
+            return verdict == AclVerdict::Open;
         }
 
         let queued = self.queued.load(Relaxed);

@@ -6,7 +6,7 @@ use crate::texts::{Key, Texts, capital};
 use zebu_core::id::ServerId;
 use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
 use zebu_core::stream::{Mirror, Presence};
-use zebu_live::health::{Answer, Concern, Finding, Health, ServerHealth, Verdict, WriteState};
+use zebu_live::health::{Answer, Concern, Finding, Health, ServerHealth, StopVerdict, WriteState};
 
 /// A disk that takes so many microseconds for a write stands out.
 const SLOW_SYNC_US: u64 = 100_000;
@@ -142,15 +142,15 @@ fn remarks(t: &Texts, mirror: &Mirror, server: ServerId, concerns: &[Concern]) -
 }
 
 /// The reason for the answer to "Can I stop this server now?".
-pub fn verdict(t: &Texts, verdict: &Verdict) -> Vec<String> {
+pub fn verdict(t: &Texts, verdict: &StopVerdict) -> Vec<String> {
     let (key, servers) = match verdict {
-        Verdict::Observer => (Key::StopObserver, &[][..]),
-        Verdict::QuorumRemains(ids) => (Key::StopRemains, &ids[..]),
-        Verdict::Election(ids) => (Key::StopElection, &ids[..]),
-        Verdict::Indispensable => (Key::StopIndispensable, &[][..]),
-        Verdict::TooFew(_) => (Key::StopTooFew, &[][..]),
-        Verdict::Unchecked(_) => (Key::StopUnchecked, &[][..]),
-        Verdict::NoMembers => (Key::StopNoMembers, &[][..]),
+        StopVerdict::Observer => (Key::StopObserver, &[][..]),
+        StopVerdict::QuorumRemains(ids) => (Key::StopRemains, &ids[..]),
+        StopVerdict::Election(ids) => (Key::StopElection, &ids[..]),
+        StopVerdict::Indispensable => (Key::StopIndispensable, &[][..]),
+        StopVerdict::TooFew(_) => (Key::StopTooFew, &[][..]),
+        StopVerdict::Unchecked(_) => (Key::StopUnchecked, &[][..]),
+        StopVerdict::NoMembers => (Key::StopNoMembers, &[][..]),
     };
     let findings = verdict.findings().iter().map(|one| finding(t, one));
     [t.fill(key, &[("servers", &t.servers(servers))])].into_iter().chain(findings).collect()

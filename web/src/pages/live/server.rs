@@ -10,7 +10,7 @@ use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::Live;
 use zebu_lab_model::texts::states::state_key;
 use zebu_lab_model::texts::{Key, Texts};
-use zebu_live::health::{Answer, Verdict};
+use zebu_live::health::{Answer, StopVerdict};
 
 /// The answer to "Can I stop this server now?". A server that is down has none.
 fn can_stop(state: &State, mirror: &Mirror, id: ServerId) -> Html {
@@ -21,7 +21,7 @@ fn can_stop(state: &State, mirror: &Mirror, id: ServerId) -> Html {
 
     // Another server may have failed since the moment of the picture.
     let verdict = state.health().and_then(|health| health.server(id)).map(|server| &server.verdict);
-    let answer = verdict.map_or(Answer::Unknown, Verdict::answer).name();
+    let answer = verdict.map_or(Answer::Unknown, StopVerdict::answer).name();
     let reasons = match verdict {
         Some(verdict) => health::verdict(t, verdict),
         None => vec![t.t(if is_now { Key::HealthChecking } else { Key::StopNotNow })],

@@ -13,7 +13,7 @@ use zebu_lab_model::pictures::tree::kind_name;
 use zebu_lab_model::state::State;
 use zebu_lab_model::texts::{Key, Texts};
 use zebu_live::unknown::Unknown;
-use zebu_live::znodes::{Change, ChangeKind, Details, WatchKind, Watcher, Znode};
+use zebu_live::znodes::{ChangeKind, Details, WatchKind, Watcher, Znode, ZnodeChange};
 
 /// The entries of a list that are always shown.
 const UNFOLDED: usize = 3;
@@ -75,7 +75,7 @@ fn folded(t: &Texts, class: &'static str, mut items: Vec<Html>) -> Html {
     }
 }
 
-fn change(t: &Texts, change: &Change) -> Html {
+fn change(t: &Texts, change: &ZnodeChange) -> Html {
     let key = match (change.kind, &change.child) {
         (ChangeKind::Created, None) => Key::ChangeCreated,
         (ChangeKind::Created, Some(_)) => Key::ChangeChildCreated,

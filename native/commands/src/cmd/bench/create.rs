@@ -4,7 +4,7 @@
 use super::error::BenchError;
 use super::load::{Kind, Pace, Source, run};
 use super::pool::Pool;
-use super::progress::Progress;
+use super::progress::BenchProgress;
 use super::report::Round;
 use super::target::Target;
 use super::template::{self, Template};
@@ -87,7 +87,7 @@ impl Workload for Options {
         )
     }
 
-    fn round(&self, target: &Target, root: &str, progress: &Progress) -> Result<Round, BenchError> {
+    fn round(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
         let data = template::value(self.size, 3);
         let path = format!("{root}/c");
         let mut creates = Creates {

@@ -4,7 +4,7 @@
 use super::error::BenchError;
 use super::load::histogram;
 use super::pool::Pool;
-use super::progress::Progress;
+use super::progress::BenchProgress;
 use super::report::{Better, Round};
 use super::target::{Session, Target, connect_request};
 use super::template::{self, Template};
@@ -72,11 +72,11 @@ impl Workload for Options {
         format!("instances join and leave {services} services with {instances} watchers each, {duration} s")
     }
 
-    fn prepare(&self, target: &Target, root: &str, progress: &Progress) -> Result<(), BenchError> {
+    fn prepare(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<(), BenchError> {
         workload::create_all(target, &format!("{root}/service-"), self.services.into(), 0, progress)
     }
 
-    fn round(&self, target: &Target, root: &str, progress: &Progress) -> Result<Round, BenchError> {
+    fn round(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
         let (mut pool, mut services, size) = (Pool::new()?, Vec::new(), usize::from(self.instances));
         for n in 0..usize::from(self.services) {
             let path = template::numbered(&format!("{root}/service-"), n as u64);
@@ -105,7 +105,7 @@ impl Workload for Options {
         Ok(round)
     }
 
-    fn clean(&self, target: &Target, root: &str, progress: &Progress) -> Result<(), BenchError> {
+    fn clean(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<(), BenchError> {
         workload::delete_all(target, &format!("{root}/service-"), self.services.into(), progress)
     }
 }

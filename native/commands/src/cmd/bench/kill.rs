@@ -2,7 +2,7 @@
 
 use super::error::BenchError;
 use super::host::Host;
-use super::progress::Progress;
+use super::progress::BenchProgress;
 use super::report::{Better, Round};
 use super::target::{REQUEST_TIMEOUT, Session, Target, connect_request, leader};
 use super::template;
@@ -110,7 +110,7 @@ impl Workload for Options {
         "the leader is killed while clients of the other servers are writing".into()
     }
 
-    fn prepare(&self, target: &Target, root: &str, _: &Progress) -> Result<(), BenchError> {
+    fn prepare(&self, target: &Target, root: &str, _: &BenchProgress) -> Result<(), BenchError> {
         if target.hosts.len() < 3 {
             return Err(BenchError::NoLeader(format!(
                 "{} has too few servers ({}): no quorum is left when one is killed",
@@ -125,7 +125,7 @@ impl Workload for Options {
         session.close()
     }
 
-    fn round(&self, target: &Target, root: &str, progress: &Progress) -> Result<Round, BenchError> {
+    fn round(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
         let leads = leader(target)?;
         let survivors: Vec<_> =
             target.hosts.iter().enumerate().filter(|(n, _)| *n != leads).map(|(_, host)| host).collect();
@@ -176,7 +176,7 @@ impl Workload for Options {
         Ok(round)
     }
 
-    fn clean(&self, target: &Target, root: &str, _: &Progress) -> Result<(), BenchError> {
+    fn clean(&self, target: &Target, root: &str, _: &BenchProgress) -> Result<(), BenchError> {
         let mut session = target.session()?;
         for n in 0..target.hosts.len() {
             let path = template::numbered(&format!("{root}/w"), n as u64);

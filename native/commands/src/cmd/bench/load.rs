@@ -4,7 +4,7 @@
 
 use super::error::BenchError;
 use super::pool::Pool;
-use super::progress::Progress;
+use super::progress::BenchProgress;
 use super::target::{REQUEST_TIMEOUT, error_name};
 use bytes::BytesMut;
 use hdrhistogram::Histogram;
@@ -137,7 +137,7 @@ pub fn run(
     source: &mut impl Source,
     pace: Pace,
     end: Option<Instant>,
-    progress: &Progress,
+    progress: &BenchProgress,
 ) -> Result<LoadResult, BenchError> {
     let begun = Instant::now();
     let interval = match pace {

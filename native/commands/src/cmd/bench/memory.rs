@@ -1,7 +1,7 @@
 //! `zebu bench memory`: measures how much memory znodes need and how fast they are created.
 
 use super::error::BenchError;
-use super::progress::Progress;
+use super::progress::BenchProgress;
 use super::report::{Better, Round};
 use super::target::Target;
 use super::workload::{self, Numbers, Workload, at_least_one};
@@ -39,7 +39,7 @@ impl Workload for Options {
         Some("servers reuse the memory of deleted znodes")
     }
 
-    fn round(&self, target: &Target, root: &str, progress: &Progress) -> Result<Round, BenchError> {
+    fn round(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
         let before = target.processes.resident()?;
         let cpu = target.processes.cpu_seconds()?;
         let prefix = format!("{root}/m");

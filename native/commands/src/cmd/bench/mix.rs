@@ -3,7 +3,7 @@
 use super::error::BenchError;
 use super::load::{Kind, Pace, Source, run};
 use super::pool::Pool;
-use super::progress::Progress;
+use super::progress::BenchProgress;
 use super::report::Round;
 use super::target::Target;
 use super::template::{self, Template};
@@ -51,11 +51,11 @@ impl Workload for Options {
         format!("{} % reads, {} znodes of {} bytes; {}", self.reads, self.znodes, self.size, self.load.describe())
     }
 
-    fn prepare(&self, target: &Target, root: &str, progress: &Progress) -> Result<(), BenchError> {
+    fn prepare(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<(), BenchError> {
         workload::create_all(target, &format!("{root}/"), self.znodes, self.size, progress)
     }
 
-    fn round(&self, target: &Target, root: &str, progress: &Progress) -> Result<Round, BenchError> {
+    fn round(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
         let data = Some(template::value(self.size, 2));
         let mut mix = Mix {
             get: Template::numbered(&format!("{root}/"), |path| Request::GetData { path, watch: false }),
@@ -81,7 +81,7 @@ impl Workload for Options {
         Ok(round)
     }
 
-    fn clean(&self, target: &Target, root: &str, progress: &Progress) -> Result<(), BenchError> {
+    fn clean(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<(), BenchError> {
         workload::delete_all(target, &format!("{root}/"), self.znodes, progress)
     }
 }

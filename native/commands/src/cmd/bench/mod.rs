@@ -25,7 +25,7 @@ use crate::output::{say, say_error};
 use clap::builder::Resettable;
 use error::BenchError;
 use processes::Processes;
-use progress::Progress;
+use progress::BenchProgress;
 use report::{Measured, Report};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -189,7 +189,7 @@ fn measure(args: &Args) -> Result<(), BenchError> {
         (None, None) if targets.len() > 1 => 5,
         (None, None) => 1,
     };
-    let mut progress = Progress::new(rounds * targets.len());
+    let mut progress = BenchProgress::new(rounds * targets.len());
     for target in &targets {
         progress.say(format!("{}: preparing", target.name));
         let mut session = target.session()?;

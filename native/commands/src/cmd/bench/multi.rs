@@ -3,7 +3,7 @@
 
 use super::error::BenchError;
 use super::load::{Kind, LoadResult, Source};
-use super::progress::Progress;
+use super::progress::BenchProgress;
 use super::report::{Better, Round};
 use super::target::Target;
 use super::template;
@@ -58,7 +58,7 @@ impl Inserts<'_> {
     }
 
     /// Sends the multis up to number `end`.
-    fn send(&mut self, end: u64, target: &Target, progress: &Progress) -> Result<LoadResult, BenchError> {
+    fn send(&mut self, end: u64, target: &Target, progress: &BenchProgress) -> Result<LoadResult, BenchError> {
         self.end = end;
         let result = workload::send_all(target, self, (CONNECTIONS, IN_FLIGHT), progress)?;
         result.check_errors(&target.name, "run a multi")?;
@@ -97,7 +97,7 @@ impl Workload for Options {
         Some("the peak memory counts from their start")
     }
 
-    fn prepare(&self, target: &Target, root: &str, progress: &Progress) -> Result<(), BenchError> {
+    fn prepare(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<(), BenchError> {
         // Only a process's own user may read this. It's better to fail before the tree is built.
         target.processes.disk_bytes()?;
         PARENTS
@@ -105,7 +105,7 @@ impl Workload for Options {
             .try_for_each(|(name, _)| workload::create_all(target, &format!("{root}/{name}"), TABLES, 0, progress))
     }
 
-    fn round(&self, target: &Target, root: &str, progress: &Progress) -> Result<Round, BenchError> {
+    fn round(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
         let live = u64::from(self.znodes).div_ceil(3).next_multiple_of(CONNECTIONS as u64);
         let warm = live + u64::from(self.multis / 4);
         let total = warm + u64::from(self.multis);

@@ -9,20 +9,20 @@ const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Shows the current step and the operations per second.
 #[derive(Debug)]
-pub struct Progress {
+pub struct BenchProgress {
     bar: ProgressBar,
     shown: Cell<Instant>,
     what: String,
 }
 
-impl Progress {
+impl BenchProgress {
     /// For this many measurements.
-    pub fn new(turns: usize) -> Progress {
+    pub fn new(turns: usize) -> BenchProgress {
         let bar = ProgressBar::new(turns as u64);
         if let Ok(style) = ProgressStyle::with_template("{spinner} measurement {pos}/{len} {msg}") {
             bar.set_style(style);
         }
-        Progress { bar, shown: Cell::new(Instant::now()), what: String::new() }
+        BenchProgress { bar, shown: Cell::new(Instant::now()), what: String::new() }
     }
 
     /// Shows the current step.

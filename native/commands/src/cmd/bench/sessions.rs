@@ -3,7 +3,7 @@
 use super::error::BenchError;
 use super::load::histogram;
 use super::pool::Pool;
-use super::progress::Progress;
+use super::progress::BenchProgress;
 use super::report::{Better, Round};
 use super::target::{REQUEST_TIMEOUT, Target};
 use super::template::Template;
@@ -38,7 +38,7 @@ impl Workload for Churn {
         format!("{} clients open and close sessions for {} s", self.connections, self.duration)
     }
 
-    fn round(&self, target: &Target, _: &str, progress: &Progress) -> Result<Round, BenchError> {
+    fn round(&self, target: &Target, _: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
         let mut pool = Pool::new()?;
         let close = Template::fixed(&Request::CloseSession);
         let cpu = target.processes.cpu_seconds()?;
@@ -114,7 +114,7 @@ impl Workload for Idle {
         Some("servers reuse the memory of closed sessions")
     }
 
-    fn round(&self, target: &Target, _: &str, progress: &Progress) -> Result<Round, BenchError> {
+    fn round(&self, target: &Target, _: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
         let before = target.processes.resident()?;
         let mut pool = Pool::new()?;
         let begun = Instant::now();

@@ -3,7 +3,7 @@
 use super::error::BenchError;
 use super::load::histogram;
 use super::pool::Pool;
-use super::progress::Progress;
+use super::progress::BenchProgress;
 use super::report::{Better, Round};
 use super::target::{REQUEST_TIMEOUT, Target, error_name};
 use super::template::Template;
@@ -88,13 +88,13 @@ impl Workload for Options {
         format!("{} sessions watch a znode that changes {} times; {how}", self.watchers, self.changes)
     }
 
-    fn prepare(&self, target: &Target, root: &str, _: &Progress) -> Result<(), BenchError> {
+    fn prepare(&self, target: &Target, root: &str, _: &BenchProgress) -> Result<(), BenchError> {
         let mut session = target.session()?;
         session.ensure(&Options::path(root))?;
         session.close()
     }
 
-    fn round(&self, target: &Target, root: &str, progress: &Progress) -> Result<Round, BenchError> {
+    fn round(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<Round, BenchError> {
         let path = Options::path(root);
         // The last connection writes. Events may arrive before the response to the write.
         let writer = self.watchers;
@@ -159,7 +159,7 @@ impl Workload for Options {
         Ok(round)
     }
 
-    fn clean(&self, target: &Target, root: &str, _: &Progress) -> Result<(), BenchError> {
+    fn clean(&self, target: &Target, root: &str, _: &BenchProgress) -> Result<(), BenchError> {
         let mut session = target.session()?;
         let request = Request::Delete { path: Options::path(root), version: -1 };
         session.must("delete a znode", &request, &[zebu_protocol::error::ZkError::NoNode])?;

@@ -3,7 +3,7 @@
 use super::error::BenchError;
 use super::load::{Kind, LoadResult, Pace, Source, run};
 use super::pool::Pool;
-use super::progress::Progress;
+use super::progress::BenchProgress;
 use super::report::Round;
 use super::target::Target;
 use super::template::{self, Template};
@@ -24,7 +24,7 @@ pub trait Workload {
     ///
     /// # Errors
     /// A server refuses it.
-    fn prepare(&self, _target: &Target, _root: &str, _: &Progress) -> Result<(), BenchError> {
+    fn prepare(&self, _target: &Target, _root: &str, _: &BenchProgress) -> Result<(), BenchError> {
         Ok(())
     }
 
@@ -37,13 +37,13 @@ pub trait Workload {
     ///
     /// # Errors
     /// A connection fails.
-    fn round(&self, target: &Target, root: &str, progress: &Progress) -> Result<Round, BenchError>;
+    fn round(&self, target: &Target, root: &str, progress: &BenchProgress) -> Result<Round, BenchError>;
 
     /// Deletes everything that [`Workload::prepare`] and the measurements have created.
     ///
     /// # Errors
     /// A server refuses it.
-    fn clean(&self, _target: &Target, _root: &str, _: &Progress) -> Result<(), BenchError> {
+    fn clean(&self, _target: &Target, _root: &str, _: &BenchProgress) -> Result<(), BenchError> {
         Ok(())
     }
 }
@@ -131,7 +131,7 @@ pub fn create_all(
     prefix: &str,
     count: u64,
     size: usize,
-    progress: &Progress,
+    progress: &BenchProgress,
 ) -> Result<(), BenchError> {
     let mut result = send_all(target, &mut Numbers::creates(prefix, count, size), AROUND, progress)?;
     result.errors.remove(&ZkError::NodeExists.code());
@@ -142,7 +142,7 @@ pub fn create_all(
 ///
 /// # Errors
 /// Any other error of a server.
-pub fn delete_all(target: &Target, prefix: &str, count: u64, progress: &Progress) -> Result<(), BenchError> {
+pub fn delete_all(target: &Target, prefix: &str, count: u64, progress: &BenchProgress) -> Result<(), BenchError> {
     let template = Template::numbered(prefix, |path| Request::Delete { path, version: -1 });
     let mut deletes = Numbers { template, kind: Kind::Delete, next: 0, end: count };
     let mut result = send_all(target, &mut deletes, AROUND, progress)?;
@@ -158,7 +158,7 @@ pub fn send_all(
     target: &Target,
     source: &mut impl Source,
     (connections, in_flight): (usize, usize),
-    progress: &Progress,
+    progress: &BenchProgress,
 ) -> Result<LoadResult, BenchError> {
     let mut pool = Pool::new()?;
     pool.open(target, connections)?;

@@ -27,7 +27,7 @@ use children::Children;
 use controls::Controls;
 use plan::{FirstPorts, Plan, PortRange};
 pub use plan::{explain_port, explain_wildcard, http_address};
-use watch::{Change, Leader};
+use watch::{Leader, LeaderChange};
 use zebu_server::platform::dir_lock::DirLock;
 use zebu_server::platform::signals::{Stop, StopSignals};
 use zebu_server::platform::user::KILL_COMMAND;
@@ -211,10 +211,10 @@ impl Demo {
         let _ = reply.send(result.map_err(|error| error.to_string()));
     }
 
-    fn report(&mut self, change: Change) {
+    fn report(&mut self, change: LeaderChange) {
         let Leader { id, epoch } = match change {
-            Change::Leads(leader) => leader,
-            Change::NoLeader(time) => {
+            LeaderChange::Leads(leader) => leader,
+            LeaderChange::NoLeader(time) => {
                 return print(&format!("still no leader after {} s; see each server's zebu.log", time.as_secs()));
             }
         };

@@ -39,7 +39,7 @@ pub struct Leader {
 
 /// What [`LeaderWatch`] reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Change {
+pub enum LeaderChange {
     /// There is a new leader, or the same one with a new epoch.
     Leads(Leader),
     /// There has been no leader since the start, for this time.
@@ -48,7 +48,7 @@ pub enum Change {
 
 impl LeaderWatch {
     /// Watches in a task of its own, until the receiver is dropped.
-    pub fn start(plan: &Plan) -> mpsc::Receiver<Change> {
+    pub fn start(plan: &Plan) -> mpsc::Receiver<LeaderChange> {
         let mut watch = Self::new(plan);
         let (sender, changes) = mpsc::channel(1);
         task::spawn(async move { while sender.send(watch.next_change().await).await.is_ok() {} });
@@ -62,7 +62,7 @@ impl LeaderWatch {
     }
 
     /// Waits for a new leader, or for the timeout at the start.
-    async fn next_change(&mut self) -> Change {
+    async fn next_change(&mut self) -> LeaderChange {
         loop {
             sleep(if self.known.is_none() { STARTUP_POLL_INTERVAL } else { POLL_INTERVAL }).await;
             let mut leader = None;
@@ -75,11 +75,11 @@ impl LeaderWatch {
             let leader = leader.map(|(epoch, id)| Leader { id, epoch });
             if let Some(leader) = leader.filter(|leader| self.known != Some(*leader)) {
                 self.known = Some(leader);
-                return Change::Leads(leader);
+                return LeaderChange::Leads(leader);
             }
             if self.known.is_none() && !self.warned && self.started.elapsed() > FIRST_LEADER_TIMEOUT {
                 self.warned = true;
-                return Change::NoLeader(FIRST_LEADER_TIMEOUT);
+                return LeaderChange::NoLeader(FIRST_LEADER_TIMEOUT);
             }
         }
     }

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 use zebu_client::client::HostPort;
-use zebu_live::health::Verdict;
+use zebu_live::health::StopVerdict;
 use zebu_protocol::config::Ensemble;
 use zebu_protocol::id::ServerId;
 use zebu_server::tls::ClientTls;
@@ -28,7 +28,7 @@ pub enum Target {
 /// The answer.
 pub struct CanStop {
     server: String,
-    pub verdict: Verdict,
+    pub verdict: StopVerdict,
 }
 
 /// The servers that are asked.
@@ -65,7 +65,7 @@ impl Inquiry {
             (Target::First, None) => return Err("no server is listed".into()),
         };
         let (mut found, members) = self.identify(listed).await?;
-        let Some(members) = members else { return Ok(CanStop { server: name, verdict: Verdict::NoMembers }) };
+        let Some(members) = members else { return Ok(CanStop { server: name, verdict: StopVerdict::NoMembers }) };
 
         place_by_configuration(&mut found, &members, listed, self.tls.is_some());
         self.find_unlisted(&mut found, &members, listed).await;

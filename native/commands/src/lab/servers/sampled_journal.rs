@@ -16,7 +16,7 @@ pub(super) struct SampledJournal {
     last: Option<(Seen, i64)>,
     /// The epoch in which it led then.
     led: Option<Epoch>,
-    progress: Option<Progress>,
+    progress: Option<ZxidProgress>,
     /// The fewest uncommitted proposals in this epoch, which are left from earlier ones.
     least_uncommitted: Option<i64>,
     waiting_since_ms: Option<i64>,
@@ -24,7 +24,7 @@ pub(super) struct SampledJournal {
 
 /// The zxid of a server that serves.
 #[derive(Clone, Copy)]
-struct Progress {
+struct ZxidProgress {
     zxid: Zxid,
     /// The first sample that had it.
     since_ms: i64,
@@ -87,7 +87,7 @@ impl SampledJournal {
     /// A server without a leader keeps its role until `syncLimit`. Its zxid shows when writes have ceased.
     fn silence_ms(&self, at_ms: i64) -> u32 {
         // If the last sample had a new zxid, commits may have gone on until now.
-        let has_stood = |progress: &Progress| self.last.is_some_and(|(_, last_ms)| last_ms > progress.since_ms);
+        let has_stood = |progress: &ZxidProgress| self.last.is_some_and(|(_, last_ms)| last_ms > progress.since_ms);
         let ceased = self.progress.filter(|progress| progress.steps >= FLOWING && has_stood(progress));
         let silence = ceased.map(|progress| at_ms - progress.since_ms);
         silence.filter(|ms| *ms <= LONGEST_SILENCE_MS).and_then(|ms| ms.try_into().ok()).unwrap_or(0)
@@ -97,7 +97,7 @@ impl SampledJournal {
     fn add_progress(&mut self, zxid: Option<Zxid>, at_ms: i64) -> bool {
         let before = self.progress.take();
         let Some(zxid) = zxid else { return true };
-        self.progress = Some(Progress { zxid, since_ms: at_ms, steps: 0 });
+        self.progress = Some(ZxidProgress { zxid, since_ms: at_ms, steps: 0 });
         let Some(before) = before else { return true };
 
         let known = if before.zxid.epoch() == zxid.epoch() { before.zxid.counter() } else { 0 };
@@ -106,7 +106,7 @@ impl SampledJournal {
 
         let is_in_a_row = self.last.is_some_and(|(_, last_ms)| last_ms == before.since_ms);
         let steps = if is_in_a_row { before.steps.saturating_add(1) } else { 1 };
-        self.progress = Some(if zxid == before.zxid { before } else { Progress { zxid, since_ms: at_ms, steps } });
+        self.progress = Some(if zxid == before.zxid { before } else { ZxidProgress { zxid, since_ms: at_ms, steps } });
         zxid != before.zxid
     }
 

@@ -28,7 +28,7 @@ pub struct Event {
 
 /// The result for one history.
 #[derive(Debug, Serialize)]
-pub struct Verdict {
+pub struct Linearizability {
     pub key: String,
     pub result: &'static str,
     /// The first operation whose response is impossible in any order of the operations before it.
@@ -36,13 +36,13 @@ pub struct Verdict {
 }
 
 impl History {
-    pub fn verdict(self, limit: Duration) -> Verdict {
+    pub fn verdict(self, limit: Duration) -> Linearizability {
         let (result, impossible) = match check(&self.events, limit) {
             CheckResult::Ok => ("linearizable", None),
             CheckResult::Illegal => ("violation", self.first_impossible(limit)),
             CheckResult::Unknown => ("undecided", None),
         };
-        Verdict { key: self.key, result, impossible }
+        Linearizability { key: self.key, result, impossible }
     }
 
     /// Every prefix of a linearizable history is linearizable, so a binary search finds the first impossible response.

@@ -10,7 +10,7 @@ use std::io::{BufRead, Write};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use history::{History, Verdict};
+use history::{History, Linearizability};
 
 /// The time limit for the search in one history.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(20);
@@ -19,7 +19,7 @@ fn main() -> Result<()> {
     let mut out = std::io::stdout().lock();
     for line in std::io::stdin().lock().lines() {
         let history: History = serde_json::from_str(&line?).context("invalid history")?;
-        let verdict: Verdict = history.verdict(SEARCH_TIMEOUT);
+        let verdict: Linearizability = history.verdict(SEARCH_TIMEOUT);
         serde_json::to_writer(&mut out, &verdict)?;
         writeln!(out)?;
     }

@@ -3,7 +3,7 @@
 use super::syntax::{self, Part, Parts, is_name};
 use super::value::{self, Cell, Content, Word};
 use crate::config_file::error::ConfigError;
-use crate::config_file::finding::{Finding, Verdict};
+use crate::config_file::finding::{Finding, SettingVerdict};
 use crate::config_file::origin::Origin;
 use crate::config_file::text;
 use std::collections::BTreeMap;
@@ -144,7 +144,7 @@ impl<'a> Shell<'a> {
         let assigns = from_name.len() < words.len() || name == "export" || name.ends_with("JVMFLAGS");
         if (assigns || name.starts_with("-D")) && from_name.iter().any(is_misplaced) && words.iter().any(has_property) {
             let reason = "write NAME=\"value\", with quotes and without spaces around =";
-            self.findings.push(Finding::new(at.origin.clone(), "this assignment", Verdict::Refused, reason));
+            self.findings.push(Finding::new(at.origin.clone(), "this assignment", SettingVerdict::Refused, reason));
             return Ok(());
         }
         let (verdict, reason) = match name.as_str() {
@@ -158,28 +158,30 @@ impl<'a> Shell<'a> {
             }
             "." | "source" => match arguments.first().and_then(|word| Word::of(&self.expand(word, at))) {
                 _ if self.scripts >= MAX_SCRIPTS => (
-                    Verdict::Refused,
+                    SettingVerdict::Refused,
                     "too many scripts include each other; check for a script that includes itself".into(),
                 ),
                 Some(Word { text, doubt: None, .. }) if at.is_conditional && !Path::new(&text).exists() => {
-                    (Verdict::Irrelevant, format!("the script {text} does not exist"))
+                    (SettingVerdict::Irrelevant, format!("the script {text} does not exist"))
                 }
                 // A shell reports this and continues.
                 Some(Word { text, doubt: None, .. }) if matches!(Path::new(&text).try_exists(), Ok(false)) => {
-                    (Verdict::Ignored, format!("the script {text} does not exist"))
+                    (SettingVerdict::Ignored, format!("the script {text} does not exist"))
                 }
                 Some(Word { text, doubt: None, .. }) => return self.script(Path::new(&text).into(), at.is_conditional),
                 _ => (
-                    Verdict::Refused,
+                    SettingVerdict::Refused,
                     "Zebu can't determine the path of the script; write the path without variables".into(),
                 ),
             },
             "eval" | "read" => (
-                Verdict::Refused,
+                SettingVerdict::Refused,
                 "this command may set variables, but Zebu runs no commands; set the variables with NAME=value instead"
                     .into(),
             ),
-            _ => (Verdict::Irrelevant, "Zebu runs no commands; it only reads the script's variables".to_string()),
+            _ => {
+                (SettingVerdict::Irrelevant, "Zebu runs no commands; it only reads the script's variables".to_string())
+            }
         };
         let name = name.split('=').next().unwrap_or_default();
         self.findings.push(Finding::new(at.origin.clone(), format!("the command {name}"), verdict, reason));

@@ -5,7 +5,7 @@ use crate::store::log::source;
 use crate::support::files::{self, FileError, ReadAhead};
 use std::collections::VecDeque;
 use std::path::Path;
-use zebu_live::znodes::{Change, ChangeKind, History};
+use zebu_live::znodes::{ChangeKind, History, ZnodeChange};
 use zebu_protocol::id::{SessionId, Zxid};
 use zebu_protocol::server::ReadStore as _;
 use zebu_protocol::tree::path;
@@ -28,8 +28,8 @@ pub struct Shown {
 #[derive(Default)]
 struct Scan {
     /// Oldest first.
-    own: VecDeque<Change>,
-    of_children: VecDeque<Change>,
+    own: VecDeque<ZnodeChange>,
+    of_children: VecDeque<ZnodeChange>,
     since_ms: Option<i64>,
     /// The first and the last transaction.
     span: Option<(Zxid, Zxid)>,
@@ -114,7 +114,7 @@ impl Scan {
         };
 
         let client = Some(header.session).filter(|session| *session != SessionId(0)).map(Into::into);
-        list.push_back(Change { zxid: header.zxid, at_ms: header.time_ms, kind, child, client });
+        list.push_back(ZnodeChange { zxid: header.zxid, at_ms: header.time_ms, kind, child, client });
         if list.len() > MAX_CHANGES {
             list.pop_front();
         }
@@ -140,7 +140,7 @@ impl Scan {
         let full = [&self.own, &self.of_children].into_iter().filter(|list| list.len() == MAX_CHANGES);
         let since_ms = full.filter_map(|list| Some(list.front()?.at_ms)).chain(self.since_ms).max();
 
-        let mut changes: Vec<Change> = self.own.into_iter().chain(self.of_children).collect();
+        let mut changes: Vec<ZnodeChange> = self.own.into_iter().chain(self.of_children).collect();
         changes.sort_by_key(|change| change.zxid);
         changes.reverse();
         History { changes, since_ms }

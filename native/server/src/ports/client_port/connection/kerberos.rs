@@ -1,6 +1,6 @@
 //! Answers SASL requests with Kerberos. The core can't, since it does no I/O. The responses are as for DIGEST-MD5.
 
-use crate::kerberos::{Exchange, Progress};
+use crate::kerberos::{Exchange, LoginStep};
 use bytes::{Bytes, BytesMut};
 use std::net::SocketAddr;
 use tokio::task::block_in_place;
@@ -32,8 +32,8 @@ pub fn on_sasl(
     }
     // The library uses files. A slow disk must not delay other connections.
     match block_in_place(|| exchange.respond(&token)) {
-        Ok(Progress::Challenge(token)) => out.push(response(xid, None, Some(token))),
-        Ok(Progress::Authenticated(user)) => {
+        Ok(LoginStep::Challenge(token)) => out.push(response(xid, None, Some(token))),
+        Ok(LoginStep::Authenticated(user)) => {
             debug!("client {remote}: authenticated by Kerberos as {user:?}");
             link.identify(sasl::identities(rules, &user), out);
             if !link.is_closed() {
