@@ -1,4 +1,4 @@
-# Runs each stage of `cargo xtask compat` once a week, in a job of its own.
+# Runs each task of `cargo xtask compat` once a week, in a job of its own.
 name: Compatibility
 
 on:
@@ -18,7 +18,7 @@ jobs:
     timeout-minutes: 60
     container: node:22-bookworm
     outputs:
-      stages: ${{ steps.list.outputs.stages }}
+      tasks: ${{ steps.list.outputs.tasks }}
     steps:
       - uses: actions/checkout@v5
       - name: Install rustup
@@ -33,29 +33,29 @@ jobs:
         with:
           name: zebu
           path: target/release/zebu
-      # So a new stage needs no change here.
+      # So a new task needs no change here.
       - id: list
         shell: bash
         run: |
           names=$(cargo xtask compat --list | awk '{ printf "\"%s\",", $1 }')
-          echo "stages=[${names%,}]" >> "$GITHUB_OUTPUT"
+          echo "tasks=[${names%,}]" >> "$GITHUB_OUTPUT"
 
-  stage:
+  task:
     needs: build
     strategy:
       fail-fast: false
       matrix:
-        stage: ${{ fromJSON(needs.build.outputs.stages) }}
+        task: ${{ fromJSON(needs.build.outputs.tasks) }}
     runs-on: ubuntu-latest
     timeout-minutes: 180
-    # The stages install Debian's packages, and create network namespaces and disk images.
+    # The tasks install Debian's packages, and create network namespaces and disk images.
     container:
       image: node:22-bookworm
       options: --privileged --init --volume /dev:/dev
     steps:
       - uses: actions/checkout@v5
         with:
-          # The stage `api` needs the last release.
+          # The task `api` needs the last release.
           fetch-depth: 0
       - name: Install rustup
         run: |
@@ -68,7 +68,7 @@ jobs:
           name: zebu
           path: target/built
       - run: chmod +x target/built/zebu
-      - run: cargo xtask compat --only "$STAGE"
+      - run: cargo xtask compat --only "$TASK"
         env:
-          STAGE: ${{ matrix.stage }}
+          TASK: ${{ matrix.task }}
           ZEBU: target/built/zebu

@@ -1,4 +1,4 @@
-"""How the stages start Apache's server, and slow down the disk of any server."""
+"""How the tasks start Apache's server, and slow down the disk of any server."""
 
 import pathlib
 

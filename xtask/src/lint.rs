@@ -1,4 +1,4 @@
-//! The stages of `cargo xtask test` that check files without running Zebu.
+//! The tasks of `cargo xtask test` that check files without running Zebu.
 
 use std::fs;
 use std::path::PathBuf;
@@ -10,7 +10,7 @@ use anyhow::Result;
 use crate::count::Count;
 use crate::progress::ProgressLine;
 use crate::references::Repository;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::{self, NATIVE_CRATES, cargo, quick_cargo, root};
 use crate::{run, setup, toolchain};
 
@@ -154,7 +154,7 @@ fn core_for(target: &str, progress: &ProgressLine) -> Result<Outcome> {
     toolchain::rust_target(target, progress)?;
 
     let mut outcome = Outcome::default();
-    // No other stage compiles zebu-sim as the demo's server has it.
+    // No other task compiles zebu-sim as the demo's server has it.
     for package in [&["-pzebu-core"][..], &["-pzebu-sim", "--no-default-features"]] {
         let mut command = quick_cargo();
         command.args(["check", "--target", target]).args(package);
@@ -169,7 +169,7 @@ fn core_for(target: &str, progress: &ProgressLine) -> Result<Outcome> {
 /// Cargo can't be started, or a target can't be installed.
 pub fn platforms(progress: &ProgressLine) -> Result<Outcome> {
     let mut command = quick_cargo();
-    // The other crates have no code for a system, so the stage `clippy` has seen all of it.
+    // The other crates have no code for a system, so the task `clippy` has seen all of it.
     command.env("ZEBU_LAB", "none").args(["clippy", "--keep-going", "--no-deps"]);
     command.args(["-pzebu", "-pzebu-commands", "-pzebu-server", "-pxtask", "-pxtask-lab", "-pxtask-launcher"]);
     for target in ["aarch64-apple-darwin", "x86_64-pc-windows-gnu"] {
@@ -203,7 +203,7 @@ pub fn rustdoc(progress: &ProgressLine) -> Result<Outcome> {
     Ok(outcome)
 }
 
-/// Checks that all fuzz targets compile. They are a workspace of their own, so no other stage sees them.
+/// Checks that all fuzz targets compile. They are a workspace of their own, so no other task sees them.
 ///
 /// # Errors
 /// Cargo can't be started.

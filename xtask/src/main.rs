@@ -15,7 +15,7 @@ mod references;
 mod rust_tests;
 mod setup;
 mod sim;
-mod stage;
+mod task;
 mod test;
 mod third_party;
 
@@ -65,7 +65,7 @@ enum Command {
     /// Compare Zebu with Apache ZooKeeper, using other projects' clients and their tests.
     ///
     /// To test a binary other than the release build, set ZEBU to its path.
-    Compat(stage::Args),
+    Compat(task::Args),
     /// Benchmark Zebu against Apache ZooKeeper, both with default settings.
     ///
     /// Measures the program that `cargo xtask package` builds. To measure another one, set ZEBU to its path.
@@ -100,7 +100,7 @@ fn main() -> ExitCode {
         }),
         Command::Demo { options } => demo::run(&options),
         Command::Bench(args) => bench::run(&args),
-        Command::Compat(args) => stage::run("compat", compat::STAGES, &args),
+        Command::Compat(args) => task::run("compat", compat::TASKS, &args),
         Command::Test(args) => test::run(&args),
     };
     result.unwrap_or_else(|error| {

@@ -12,7 +12,7 @@ use anyhow::{Context, Result, bail};
 
 use crate::count::Count;
 use crate::progress::ProgressLine;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::{self, empty, read_text, root, target, walk};
 use crate::{crates, lab, pgo, program, run, setup, third_party};
 

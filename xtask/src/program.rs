@@ -69,13 +69,13 @@ pub fn demo_lab(progress: &ProgressLine) -> Result<PathBuf> {
     once(&BUILT, || lab::build_quickly(progress).map(|_| lab::quick_dir()))
 }
 
-/// Only the first stage that needs a build shows the compiler's errors.
+/// Only the first task that needs a build shows the compiler's errors.
 fn once<T: Clone>(built: &OnceLock<Result<T>>, build: impl FnOnce() -> Result<T>) -> Result<T> {
     let is_first = built.get().is_none();
     match built.get_or_init(build) {
         Ok(value) => Ok(value.clone()),
         Err(error) if is_first => Err(anyhow!("{error:#}")),
-        Err(_) => Err(anyhow!("this stage needs a build that has failed above")),
+        Err(_) => Err(anyhow!("this task needs a build that has failed above")),
     }
 }
 

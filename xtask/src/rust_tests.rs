@@ -9,7 +9,7 @@ use crate::count::{self, Count};
 use crate::program::{self, cargo_for_tests};
 use crate::progress::ProgressLine;
 use crate::run;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::{NATIVE_CRATES, cargo, quick_cargo};
 
 /// The time limit of a command. Only a command that hangs takes so long.
@@ -42,7 +42,7 @@ const SEARCHES: [&str; 5] = [
     "the_real_rules_have_no_counterexample_within_the_small_bounds",
 ];
 
-/// Other stages would build the same. This way its time is shown.
+/// Other tasks would build the same. This way its time is shown.
 pub fn build(progress: &ProgressLine) -> Result<Outcome> {
     program::for_tests(progress)?;
     Ok(Outcome::passed())

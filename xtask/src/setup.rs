@@ -16,7 +16,7 @@ use crate::workspace::{cargo, read_text, root, target};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
 
-/// apt fails if it is already running, and stages run side by side.
+/// apt fails if it is already running, and tasks run side by side.
 static APT: Mutex<()> = Mutex::new(());
 
 /// The machine lacks something that this user can't install. The text says what to do.

@@ -10,7 +10,7 @@ use crate::count::Count;
 use crate::program;
 use crate::progress::ProgressLine;
 use crate::run::{self, Finished};
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::root;
 
 /// The time limit of a command. Only a command that hangs takes so long.

@@ -10,7 +10,7 @@ use crate::compat::COMMAND_TIMEOUT;
 use crate::count::Count;
 use crate::output::say;
 use crate::progress::ProgressLine;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::{read_text, root};
 use crate::{run, setup};
 

@@ -7,7 +7,7 @@ use anyhow::Result;
 use crate::compat::COMMAND_TIMEOUT;
 use crate::output::say;
 use crate::progress::ProgressLine;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::root;
 use crate::{lab, run, setup};
 

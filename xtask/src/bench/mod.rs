@@ -14,7 +14,7 @@ use anyhow::{Context as _, Result};
 use crate::compat::{COMMAND_TIMEOUT, clear, test_dir, zebu_or};
 use crate::output::say;
 use crate::progress::ProgressLine;
-use crate::stage::{self, Outcome, Stage};
+use crate::task::{self, Outcome, Task};
 use crate::workspace::{cargo, root, target};
 use crate::{pgo, run, setup};
 
@@ -25,7 +25,7 @@ const PART_TIMEOUT: Duration = Duration::from_secs(3600);
 #[group(id = "bench")]
 pub struct Args {
     #[command(flatten)]
-    stages: stage::Args,
+    tasks: task::Args,
     /// Show where Zebu's servers spend their CPU time, by thread and by function, instead of comparing them.
     #[arg(long, conflicts_with = "only")]
     profile: bool,
@@ -37,31 +37,31 @@ pub struct Args {
 /// Runs the selected benchmarks.
 ///
 /// # Errors
-/// `--only` names an unknown stage.
+/// `--only` names an unknown task.
 pub fn run(args: &Args) -> Result<ExitCode> {
     if args.floors {
         floors::require();
     }
-    stage::run("bench", if args.profile { PROFILE } else { STAGES }, &args.stages)
+    task::run("bench", if args.profile { PROFILE } else { TASKS }, &args.tasks)
 }
 
-const PROFILE: &[Stage] = &[Stage { name: "profile", about: "CPU time by thread and function", run: profile }];
+const PROFILE: &[Task] = &[Task { name: "profile", about: "CPU time by thread and function", run: profile }];
 
-/// All stages in the order in which they run.
-const STAGES: &[Stage] = &[
-    Stage { name: "instructions", about: "instructions per operation of the core", run: instructions::run },
-    Stage { name: "load", about: "reads, writes, watches, sessions and service discovery", run: load },
-    Stage { name: "tls", about: "reads and writes over TLS", run: tls },
-    Stage { name: "multi", about: "CPU time, disk traffic and memory for multis on a large tree", run: multi },
-    Stage { name: "gap", about: "time without writes after the leader is killed", run: gap },
-    Stage { name: "memory", about: "memory per znode", run: memory },
-    Stage { name: "large-tree", about: "latency, snapshots and start with ten million znodes", run: large_tree },
-    Stage { name: "catch-up", about: "peak memory while a follower catches up", run: catch_up },
-    Stage { name: "ephemerals", about: "latency while a session with many ephemerals ends", run: ephemerals },
-    Stage { name: "bare", about: "CPU time at a low rate, compared with the least that is possible", run: bare },
-    Stage { name: "scaling", about: "cost with more servers, znodes, connections and data", run: scaling },
-    Stage { name: "etcd", about: "throughput compared with etcd", run: etcd },
-    Stage { name: "lab", about: "frame rate, seek time and memory of the lab", run: lab::run },
+/// All tasks in the order in which they run.
+const TASKS: &[Task] = &[
+    Task { name: "instructions", about: "instructions per operation of the core", run: instructions::run },
+    Task { name: "load", about: "reads, writes, watches, sessions and service discovery", run: load },
+    Task { name: "tls", about: "reads and writes over TLS", run: tls },
+    Task { name: "multi", about: "CPU time, disk traffic and memory for multis on a large tree", run: multi },
+    Task { name: "gap", about: "time without writes after the leader is killed", run: gap },
+    Task { name: "memory", about: "memory per znode", run: memory },
+    Task { name: "large-tree", about: "latency, snapshots and start with ten million znodes", run: large_tree },
+    Task { name: "catch-up", about: "peak memory while a follower catches up", run: catch_up },
+    Task { name: "ephemerals", about: "latency while a session with many ephemerals ends", run: ephemerals },
+    Task { name: "bare", about: "CPU time at a low rate, compared with the least that is possible", run: bare },
+    Task { name: "scaling", about: "cost with more servers, znodes, connections and data", run: scaling },
+    Task { name: "etcd", about: "throughput compared with etcd", run: etcd },
+    Task { name: "lab", about: "frame rate, seek time and memory of the lab", run: lab::run },
 ];
 
 fn load(progress: &ProgressLine) -> Result<Outcome> {

@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::COMMAND_TIMEOUT;
 use crate::progress::ProgressLine;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::{cargo, empty, read_text, root, target};
 use crate::{run, setup};
 

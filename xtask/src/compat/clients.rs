@@ -8,7 +8,7 @@ use anyhow::Result;
 use super::{counted_script, zebu};
 
 use crate::progress::ProgressLine;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::{cargo, root, target};
 use crate::{run, setup};
 

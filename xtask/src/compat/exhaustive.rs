@@ -9,7 +9,7 @@ use crate::count::Count;
 use crate::output::say;
 use crate::progress::ProgressLine;
 use crate::run;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 
 /// Runs them and prints the number of states of each.
 ///

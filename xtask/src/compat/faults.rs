@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 use super::{COMMAND_TIMEOUT, clear, test_dir, zebu};
 use crate::output::say;
 use crate::progress::ProgressLine;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::{cargo, root, target};
 use crate::{count, run, setup};
 

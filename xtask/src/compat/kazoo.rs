@@ -16,7 +16,7 @@ use crate::count::Count;
 use crate::output::say;
 use crate::ports;
 use crate::progress::ProgressLine;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::{read_text, root, target};
 use crate::{run, setup};
 

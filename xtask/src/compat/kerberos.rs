@@ -6,11 +6,11 @@ use anyhow::{Context, Result};
 
 use super::{COMMAND_TIMEOUT, clear, test_dir};
 use crate::progress::ProgressLine;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::{cargo, root, target};
 use crate::{count, run, setup};
 
-/// Runs the stage with a debug build, so that the release build keeps its default features.
+/// Runs the task with a debug build, so that the release build keeps its default features.
 ///
 /// # Errors
 /// A tool can't be installed or started, or the build fails.

@@ -28,7 +28,7 @@ use anyhow::{Context, Result};
 
 use crate::output::say;
 use crate::progress::ProgressLine;
-use crate::stage::{Outcome, Stage};
+use crate::task::{Outcome, Task};
 use crate::workspace::target;
 use crate::{count, lint, program, run, rust_tests, sim};
 
@@ -37,75 +37,71 @@ pub use shells::quick as quick_shells;
 /// The time limit of a command. Only a command that hangs takes so long.
 pub const COMMAND_TIMEOUT: Duration = Duration::from_secs(3600);
 
-/// All stages in the order in which they run.
-pub const STAGES: &[Stage] = &[
-    Stage { name: "api", about: "public items of the libraries, compared with the last release", run: api::run },
-    Stage { name: "rustdoc", about: "build of the API documentation", run: lint::rustdoc },
-    Stage { name: "clients", about: "client libraries for Node and Rust", run: clients::both },
-    Stage { name: "cli_mt", about: "shell of the C client", run: shells::cli_mt },
-    Stage { name: "zkcli", about: "shell of the Java client", run: shells::zkcli },
-    Stage { name: "clients-tls", about: "both shells and the Rust client, over TLS", run: tls::clients },
-    Stage { name: "c-tls", about: "test suite of the C client, over TLS", run: tls::c_tests },
-    Stage {
+/// All tasks in the order in which they run.
+pub const TASKS: &[Task] = &[
+    Task { name: "api", about: "public items of the libraries, compared with the last release", run: api::run },
+    Task { name: "rustdoc", about: "build of the API documentation", run: lint::rustdoc },
+    Task { name: "clients", about: "client libraries for Node and Rust", run: clients::both },
+    Task { name: "cli_mt", about: "shell of the C client", run: shells::cli_mt },
+    Task { name: "zkcli", about: "shell of the Java client", run: shells::zkcli },
+    Task { name: "clients-tls", about: "both shells and the Rust client, over TLS", run: tls::clients },
+    Task { name: "c-tls", about: "test suite of the C client, over TLS", run: tls::c_tests },
+    Task {
         name: "mixed",
         about: "Zebu and Apache ZooKeeper in one ensemble, and reading each other's files",
         run: mixed::run,
     },
-    Stage {
+    Task {
         name: "mixed-3.9",
         about: "mixed ensembles, files and backups with Apache ZooKeeper 3.9",
         run: mixed::run_3_9,
     },
-    Stage { name: "live", about: "the lab's Live view of a mixed ensemble, and of Apache's", run: live::run },
-    Stage { name: "pictures", about: "texts in the pictures of all lessons, in Chromium", run: pictures::run },
-    Stage { name: "kerberos", about: "the feature `kerberos`, with a KDC and the Java client", run: kerberos::run },
-    Stage { name: "fuzz", about: "build of the fuzz targets", run: lint::fuzz },
-    Stage { name: "platforms", about: "lints of the programs for macOS and Windows", run: lint::platforms },
-    Stage { name: "wine", about: "the program for Windows, under Wine", run: platforms::wine },
-    Stage { name: "arm", about: "the program for Linux on ARM, under qemu", run: platforms::arm },
-    Stage { name: "musl", about: "the static program for Linux", run: platforms::musl },
-    Stage { name: "power", about: "100 power failures, with one server and with three servers", run: power::run },
-    Stage { name: "procedures", about: "changes of the members in many orders, under writes", run: procedures::run },
-    Stage {
-        name: "predictions",
-        about: "outages that `zebu explore` predicts, on real servers",
-        run: predictions::run,
-    },
-    Stage {
+    Task { name: "live", about: "the lab's Live view of a mixed ensemble, and of Apache's", run: live::run },
+    Task { name: "pictures", about: "texts in the pictures of all lessons, in Chromium", run: pictures::run },
+    Task { name: "kerberos", about: "the feature `kerberos`, with a KDC and the Java client", run: kerberos::run },
+    Task { name: "fuzz", about: "build of the fuzz targets", run: lint::fuzz },
+    Task { name: "platforms", about: "lints of the programs for macOS and Windows", run: lint::platforms },
+    Task { name: "wine", about: "the program for Windows, under Wine", run: platforms::wine },
+    Task { name: "arm", about: "the program for Linux on ARM, under qemu", run: platforms::arm },
+    Task { name: "musl", about: "the static program for Linux", run: platforms::musl },
+    Task { name: "power", about: "100 power failures, with one server and with three servers", run: power::run },
+    Task { name: "procedures", about: "changes of the members in many orders, under writes", run: procedures::run },
+    Task { name: "predictions", about: "outages that `zebu explore` predicts, on real servers", run: predictions::run },
+    Task {
         name: "predictions-apache",
         about: "the same predictions, on servers of Apache ZooKeeper 3.8 and 3.9",
         run: predictions::run_with_apache,
     },
-    Stage {
+    Task {
         name: "can-stop",
         about: "asks in random states whether a server can stop, and stops it",
         run: predictions::run_can_stop,
     },
-    Stage {
+    Task {
         name: "stories",
         about: "200 stories of networks, disks and members, judged by Apache ZooKeeper",
         run: stories::run,
     },
-    Stage { name: "graphs", about: "twenty sets of cut links, with Zebu and with Apache ZooKeeper", run: graphs::run },
-    Stage {
+    Task { name: "graphs", about: "twenty sets of cut links, with Zebu and with Apache ZooKeeper", run: graphs::run },
+    Task {
         name: "searches",
         about: "the Rust tests that search longest, in elections and lessons",
         run: rust_tests::searches,
     },
-    Stage { name: "sim", about: "12,000 simulations with random faults", run: |p| sim::many_seeds(&zebu(p)?, p) },
-    Stage {
+    Task { name: "sim", about: "12,000 simulations with random faults", run: |p| sim::many_seeds(&zebu(p)?, p) },
+    Task {
         name: "exhaustive",
         about: "every order of events of three servers, with large bounds",
         run: exhaustive::run,
     },
-    Stage { name: "faults", about: "four minutes of random faults, with a check of all histories", run: faults::run },
-    Stage { name: "kazoo", about: "test suite of kazoo, with three voters", run: kazoo::voters },
-    Stage {
+    Task { name: "faults", about: "four minutes of random faults, with a check of all histories", run: faults::run },
+    Task { name: "kazoo", about: "test suite of kazoo, with three voters", run: kazoo::voters },
+    Task {
         name: "kazoo-observer",
         about: "test suite of kazoo, with two voters and an observer",
         run: kazoo::observer,
     },
-    Stage { name: "kazoo-tls", about: "test suite of kazoo, with every client over TLS", run: kazoo::over_tls },
+    Task { name: "kazoo-tls", about: "test suite of kazoo, with every client over TLS", run: kazoo::over_tls },
 ];
 
 /// The server to test: the program in `ZEBU`, or the release build.
@@ -124,14 +120,14 @@ pub fn zebu_or(build: fn(&ProgressLine) -> Result<PathBuf>, progress: &ProgressL
     }
 }
 
-/// Creates a folder for the files of a stage.
-pub fn test_dir(stage: &str) -> Result<PathBuf> {
-    let dir = target().join("test-data").join(format!("{stage}-{}", std::process::id()));
+/// Creates a folder for the files of a task.
+pub fn test_dir(task: &str) -> Result<PathBuf> {
+    let dir = target().join("test-data").join(format!("{task}-{}", std::process::id()));
     std::fs::create_dir_all(&dir).with_context(|| format!("can't create {}", dir.display()))?;
     Ok(dir)
 }
 
-/// Removes the folder of a stage, or adds its path to the output if something failed.
+/// Removes the folder of a task, or adds its path to the output if something failed.
 pub fn clear(dir: &Path, outcome: &mut Outcome) -> Result<()> {
     if outcome.count.failed == 0 {
         return std::fs::remove_dir_all(dir).with_context(|| format!("can't remove {}", dir.display()));
@@ -141,8 +137,8 @@ pub fn clear(dir: &Path, outcome: &mut Outcome) -> Result<()> {
 }
 
 /// Runs a script whose last line of output is `N passed, N failed`.
-fn counted_script(mut command: Command, stage: &str, progress: &ProgressLine) -> Result<Outcome> {
-    let dir = test_dir(stage)?;
+fn counted_script(mut command: Command, task: &str, progress: &ProgressLine) -> Result<Outcome> {
+    let dir = test_dir(task)?;
     command.env("ZEBU_TEST_DIR", &dir).env("PYTHONUNBUFFERED", "1");
     let mut outcome = Outcome::counted(run::capture(&mut command, progress, COMMAND_TIMEOUT)?, count::summary_line);
     clear(&dir, &mut outcome)?;
@@ -150,8 +146,8 @@ fn counted_script(mut command: Command, stage: &str, progress: &ProgressLine) ->
 }
 
 /// Like [`counted_script`], for a script whose output is of interest even if it passes.
-fn table_script(command: Command, stage: &str, progress: &ProgressLine) -> Result<Outcome> {
-    let outcome = counted_script(command, stage, progress)?;
+fn table_script(command: Command, task: &str, progress: &ProgressLine) -> Result<Outcome> {
+    let outcome = counted_script(command, task, progress)?;
     if outcome.count.failed == 0 {
         // After a failure, the caller prints it.
         say!("{}", outcome.output.trim_end());

@@ -7,7 +7,7 @@ use anyhow::Result;
 
 use super::{COMMAND_TIMEOUT, clear, test_dir};
 use crate::progress::ProgressLine;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::{cargo, root, target};
 use crate::{count, run, setup, toolchain};
 
@@ -78,8 +78,8 @@ fn tests(zebu: &Path, runner: &str, progress: &ProgressLine) -> Result<Command> 
     Ok(tests)
 }
 
-fn run_tests(mut tests: Command, stage: &str, progress: &ProgressLine) -> Result<Outcome> {
-    let dir = test_dir(stage)?;
+fn run_tests(mut tests: Command, task: &str, progress: &ProgressLine) -> Result<Outcome> {
+    let dir = test_dir(task)?;
     let finished = run::capture(tests.env("ZEBU_TEST_DIR", &dir), progress, COMMAND_TIMEOUT)?;
 
     let mut outcome = Outcome::counted(finished, count::unittest);

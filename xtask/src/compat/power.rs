@@ -6,7 +6,7 @@ use anyhow::Result;
 
 use super::{COMMAND_TIMEOUT, clear, test_dir, zebu};
 use crate::progress::ProgressLine;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::root;
 use crate::{count, run, setup};
 

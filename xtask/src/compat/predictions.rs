@@ -8,7 +8,7 @@ use anyhow::Result;
 use super::{table_script, zebu};
 use crate::progress::ProgressLine;
 use crate::setup;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::root;
 
 /// Runs all pairs of deployment and failure, and prints their table.

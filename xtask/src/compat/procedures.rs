@@ -7,7 +7,7 @@ use anyhow::Result;
 use super::{table_script, zebu};
 use crate::progress::ProgressLine;
 use crate::setup;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::root;
 
 /// Runs all cases and prints their table. With an older program in `ZEBU_OLD`, it includes rolling upgrades.

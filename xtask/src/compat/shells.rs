@@ -10,7 +10,7 @@ use anyhow::Result;
 
 use super::{counted_script, zebu};
 use crate::progress::ProgressLine;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::root;
 use crate::{program, setup};
 

@@ -8,7 +8,7 @@ use anyhow::Result;
 use super::{table_script, zebu};
 use crate::progress::ProgressLine;
 use crate::setup;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::root;
 
 /// Runs the stories and prints their verdicts. `ZEBU_STORIES` may have names of stories, and options of the script.

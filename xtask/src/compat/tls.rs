@@ -8,7 +8,7 @@ use anyhow::Result;
 use super::{clients, counted_script, zebu};
 use crate::progress::ProgressLine;
 use crate::setup;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::root;
 
 /// Runs the sessions of both shells and the script of the Rust client, with Apache ZooKeeper and Zebu.

@@ -9,7 +9,7 @@ use anyhow::Result;
 
 use crate::count::Count;
 use crate::progress::ProgressLine;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::{self, cargo, read_text, root};
 use crate::{run, setup};
 use imports::Imports;

@@ -220,7 +220,7 @@ fn resolve(file: &str, link: &str) -> String {
     parts.join("/")
 }
 
-/// The paths that a pattern such as `xtask/src/{lint,stage}.rs` stands for.
+/// The paths that a pattern such as `xtask/src/{lint,task}.rs` stands for.
 fn alternatives(path: &str) -> Vec<String> {
     let parts = path.split_once('{').and_then(|(start, rest)| Some((start, rest.split_once('}')?)));
     match parts {

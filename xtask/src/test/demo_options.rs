@@ -8,7 +8,7 @@ use anyhow::Result;
 use super::COMMAND_TIMEOUT;
 use crate::count::Count;
 use crate::progress::ProgressLine;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::{demo, program, run};
 
 /// Compares that list with the options and defaults in `zebu demo --help`.

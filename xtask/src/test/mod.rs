@@ -11,7 +11,7 @@ use anyhow::Result;
 
 use crate::count::Count;
 use crate::progress::ProgressLine;
-use crate::stage::{self, Group, Outcome, Plan, Priority, Stage};
+use crate::task::{self, Group, Outcome, Plan, Priority, Task};
 use crate::{compat, layers, lint, package, program, rust_tests, setup, sim};
 
 /// The time limit of a command. Only a command that hangs takes so long.
@@ -20,18 +20,17 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(2400);
 /// The most bytes that the first picture of the lab may need with Brotli.
 const LAB_BYTES: usize = 1_440_000;
 
-const FORMAT: Stage = Stage { name: "fmt", about: "formatting of Rust code", run: lint::fmt };
-const REFERENCES: Stage =
-    Stage { name: "references", about: "links in documents, and references to files", run: lint::references };
-const LAYERS: Stage =
-    Stage { name: "layers", about: "order of modules and crates; no import cycle", run: layers::check };
+const FORMAT: Task = Task { name: "fmt", about: "formatting of Rust code", run: lint::fmt };
+const REFERENCES: Task =
+    Task { name: "references", about: "links in documents, and references to files", run: lint::references };
+const LAYERS: Task = Task { name: "layers", about: "order of modules and crates; no import cycle", run: layers::check };
 
 /// What `cargo xtask test` runs.
 const FIRST_TIER: &[Group<'_>] = &[
     Group {
-        stages: &[Stage { name: "build", about: "build of the program and of all Rust tests", run: rust_tests::build }],
+        tasks: &[Task { name: "build", about: "build of the program and of all Rust tests", run: rust_tests::build }],
         beside: &[
-            Stage {
+            Task {
                 name: "tools",
                 about: "installation of kazoo and the browser's tools",
                 run: |p| on_linux(processes::tools, p),
@@ -44,23 +43,23 @@ const FIRST_TIER: &[Group<'_>] = &[
     },
     // Cargo runs one build at a time, so `unit` begins when the lab is compiled.
     Group {
-        stages: &[
-            Stage {
+        tasks: &[
+            Task {
                 name: "servers",
                 about: "server processes with kazoo, through kills and restarts",
                 run: |p| on_linux(processes::servers, p),
             },
-            Stage {
+            Task {
                 name: "seeds",
                 about: "simulations with random faults; detection of injected bugs",
                 run: sim::first_seeds,
             },
-            Stage { name: "unit", about: "unit, scenario and property tests", run: rust_tests::unit },
+            Task { name: "unit", about: "unit, scenario and property tests", run: rust_tests::unit },
         ],
-        beside: &[Stage { name: "demo-lab", about: "build of the demo's lab", run: demo_lab }],
+        beside: &[Task { name: "demo-lab", about: "build of the demo's lab", run: demo_lab }],
         priority: Priority::Low,
     },
-    Group::alone(&[Stage {
+    Group::alone(&[Task {
         name: "pages",
         about: "each page of that lab in Chromium",
         run: |p| on_linux(processes::pages, p),
@@ -70,28 +69,28 @@ const FIRST_TIER: &[Group<'_>] = &[
 /// What `--all` adds.
 const SECOND_TIER: &[Group<'_>] = &[
     Group {
-        stages: &[
-            Stage {
+        tasks: &[
+            Task {
                 name: "doc",
                 about: "examples in the API documentation, and example programs",
                 run: rust_tests::doc,
             },
-            Stage { name: "demo-options", about: "xtask's copy of the demo's options", run: demo_options::compare },
-            Stage { name: "slow", about: "the slow Rust tests", run: rust_tests::slow },
+            Task { name: "demo-options", about: "xtask's copy of the demo's options", run: demo_options::compare },
+            Task { name: "slow", about: "the slow Rust tests", run: rust_tests::slow },
         ],
-        beside: &[Stage { name: "lab", about: "build and size of the lab as it is delivered", run: lab }],
+        beside: &[Task { name: "lab", about: "build and size of the lab as it is delivered", run: lab }],
         // Most of that build uses one core. If it waited for the tests, the other cores would then be idle.
         priority: Priority::Normal,
     },
-    Group::alone(&[Stage { name: "program", about: "build of the program with that lab", run: program_with_lab }]),
-    Group { stages: PROCESSES, beside: LINTS, priority: Priority::Low },
+    Group::alone(&[Task { name: "program", about: "build of the program with that lab", run: program_with_lab }]),
+    Group { tasks: PROCESSES, beside: LINTS, priority: Priority::Low },
     Group::alone(&[
-        Stage {
+        Task {
             name: "kazoo-alone",
             about: "the tests with kazoo that need an idle machine",
             run: |p| on_linux(processes::kazoo_alone, p),
         },
-        Stage {
+        Task {
             name: "browser-live",
             about: "Live with real servers, in Chromium",
             run: |p| on_linux(processes::browser_live, p),
@@ -100,48 +99,44 @@ const SECOND_TIER: &[Group<'_>] = &[
 ];
 
 /// These often wait for a timeout.
-const PROCESSES: &[Stage] = &[
-    Stage { name: "package", about: "archive and Debian package", run: |p| on_linux(package::test, p) },
-    Stage { name: "alerts", about: "alert rules and dashboard queries", run: |p| on_linux(processes::alerts, p) },
-    Stage {
+const PROCESSES: &[Task] = &[
+    Task { name: "package", about: "archive and Debian package", run: |p| on_linux(package::test, p) },
+    Task { name: "alerts", about: "alert rules and dashboard queries", run: |p| on_linux(processes::alerts, p) },
+    Task {
         name: "kazoo",
         about: "the other tests of server processes with kazoo",
         run: |p| on_linux(processes::kazoo, p),
     },
-    Stage {
+    Task {
         name: "examples",
         about: "the manual's examples for pytest and JUnit",
         run: |p| on_linux(processes::examples, p),
     },
-    Stage { name: "cli_mt", about: "shell of Apache's C client", run: |p| on_linux(compat::quick_shells, p) },
-    Stage {
-        name: "browser",
-        about: "the other tests of the lab in Chromium",
-        run: |p| on_linux(processes::browser, p),
-    },
+    Task { name: "cli_mt", about: "shell of Apache's C client", run: |p| on_linux(compat::quick_shells, p) },
+    Task { name: "browser", about: "the other tests of the lab in Chromium", run: |p| on_linux(processes::browser, p) },
 ];
 
 /// These only need processor time.
-const LINTS: &[Stage] = &[
-    Stage { name: "scripts", about: "lints of Python and JavaScript files", run: |p| on_linux(lint::scripts, p) },
-    Stage { name: "types", about: "types of Python and JavaScript files", run: |p| on_linux(lint::types, p) },
-    Stage {
+const LINTS: &[Task] = &[
+    Task { name: "scripts", about: "lints of Python and JavaScript files", run: |p| on_linux(lint::scripts, p) },
+    Task { name: "types", about: "types of Python and JavaScript files", run: |p| on_linux(lint::types, p) },
+    Task {
         name: "dependencies",
         about: "licences and sources of all dependencies",
         run: |p| on_linux(lint::dependencies, p),
     },
-    Stage { name: "clippy", about: "lints of all native crates and tests", run: lint::clippy },
-    Stage { name: "clippy-wasm", about: "lints of core and lab, compiled for the browser", run: lint::clippy_wasm },
-    Stage { name: "no-std", about: "build of the core without an operating system", run: lint::no_std },
+    Task { name: "clippy", about: "lints of all native crates and tests", run: lint::clippy },
+    Task { name: "clippy-wasm", about: "lints of core and lab, compiled for the browser", run: lint::clippy_wasm },
+    Task { name: "no-std", about: "build of the core without an operating system", run: lint::no_std },
 ];
 
-/// The stages of `--quick`.
-const QUICK: &[Stage] = &[
+/// The tasks of `--quick`.
+const QUICK: &[Task] = &[
     FORMAT,
     REFERENCES,
     LAYERS,
-    Stage { name: "clippy", about: "lints of the parts that have changed", run: quick::clippy },
-    Stage { name: "unit", about: "Rust tests of the parts that have changed, except the slowest", run: quick::unit },
+    Task { name: "clippy", about: "lints of the parts that have changed", run: quick::clippy },
+    Task { name: "unit", about: "Rust tests of the parts that have changed, except the slowest", run: quick::unit },
 ];
 
 /// Options of `cargo xtask test`.
@@ -149,7 +144,7 @@ const QUICK: &[Stage] = &[
 #[group(id = "test")]
 pub struct Args {
     #[command(flatten)]
-    stages: stage::Args,
+    tasks: task::Args,
     /// Also run the lints and the slow tests.
     #[arg(long, group = "tier")]
     all: bool,
@@ -159,34 +154,34 @@ pub struct Args {
     /// Only lint and test the parts with uncommitted changes, or else those of the last commit. No browser is started.
     #[arg(long, group = "tier")]
     quick: bool,
-    /// Fail a stage that needs Linux or a missing system package, instead of skipping it.
+    /// Fail a task that needs Linux or a missing system package, instead of skipping it.
     #[arg(long)]
     no_skip: bool,
 }
 
-/// Runs the selected stages.
+/// Runs the selected tasks.
 ///
 /// # Errors
-/// `--only` names an unknown stage, or `--quick` finds no history.
+/// `--only` names an unknown task, or `--quick` finds no history.
 pub fn run(args: &Args) -> Result<ExitCode> {
     let groups = if args.quick {
         setup::git_clone()?;
         vec![Group::alone(QUICK)]
     } else if args.rest {
         SECOND_TIER.to_vec()
-    } else if args.all || args.stages.names_stages() {
+    } else if args.all || args.tasks.names_tasks() {
         [FIRST_TIER, SECOND_TIER].concat()
     } else {
         FIRST_TIER.to_vec()
     };
 
     let command = if args.quick { "test --quick" } else { "test" };
-    Plan { command, groups: &groups, may_skip: !args.no_skip }.run(&args.stages)
+    Plan { command, groups: &groups, may_skip: !args.no_skip }.run(&args.tasks)
 }
 
-fn on_linux(stage: fn(&ProgressLine) -> Result<Outcome>, progress: &ProgressLine) -> Result<Outcome> {
+fn on_linux(task: fn(&ProgressLine) -> Result<Outcome>, progress: &ProgressLine) -> Result<Outcome> {
     setup::linux()?;
-    stage(progress)
+    task(progress)
 }
 
 fn demo_lab(progress: &ProgressLine) -> Result<Outcome> {

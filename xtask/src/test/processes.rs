@@ -13,7 +13,7 @@ use super::COMMAND_TIMEOUT;
 use crate::compat::{clear, test_dir, zebu_or};
 use crate::count::{self, Count};
 use crate::progress::ProgressLine;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::{root, target, walk};
 use crate::{program, run, setup};
 
@@ -81,7 +81,7 @@ fn workers() -> usize {
     MAX_WORKERS.min(thread::available_parallelism().map_or(1, NonZero::get) + 1)
 }
 
-/// Other stages would install the same. This way the downloads overlap with the build.
+/// Other tasks would install the same. This way the downloads overlap with the build.
 pub(super) fn tools(progress: &ProgressLine) -> Result<Outcome> {
     setup::python(progress)?;
     setup::node_tools(progress)?;
@@ -101,9 +101,9 @@ pub(super) fn kazoo_alone(progress: &ProgressLine) -> Result<Outcome> {
     with_kazoo("kazoo-alone", KAZOO.alone(), &zebu_or(program::with_lab, progress)?, progress)
 }
 
-fn with_kazoo(stage: &str, batch: Batch, zebu: &Path, progress: &ProgressLine) -> Result<Outcome> {
+fn with_kazoo(task: &str, batch: Batch, zebu: &Path, progress: &ProgressLine) -> Result<Outcome> {
     let mut command = Command::new(setup::python(progress)?);
-    let (dir, report) = (test_dir(stage)?, new_report(stage)?);
+    let (dir, report) = (test_dir(task)?, new_report(task)?);
     command.args(["-B", "-m", "pytest", "-p", "no:cacheprovider", "--verbose", "--tb=short", "-W", "ignore"]);
     command.args(["--dist", "loadfile", "-n", &batch.workers.to_string(), "--junit-xml"]).arg(&report);
     command.args(batch.files).env("ZEBU", zebu).env("ZEBU_TEST_DIR", &dir);
@@ -143,19 +143,19 @@ pub(super) fn browser_live(progress: &ProgressLine) -> Result<Outcome> {
     with_delivered_lab("browser-live", BROWSER.alone(), progress)
 }
 
-fn with_delivered_lab(stage: &str, batch: Batch, progress: &ProgressLine) -> Result<Outcome> {
+fn with_delivered_lab(task: &str, batch: Batch, progress: &ProgressLine) -> Result<Outcome> {
     program::lab_bytes(progress)?;
-    in_browser(stage, batch, &zebu_or(program::with_lab, progress)?, None, progress)
+    in_browser(task, batch, &zebu_or(program::with_lab, progress)?, None, progress)
 }
 
 /// Without `lab`, the tests use `dist/`, the single file beside it, and the lab inside `zebu`.
-fn in_browser(stage: &str, batch: Batch, zebu: &Path, lab: Option<&Path>, progress: &ProgressLine) -> Result<Outcome> {
+fn in_browser(task: &str, batch: Batch, zebu: &Path, lab: Option<&Path>, progress: &ProgressLine) -> Result<Outcome> {
     let mut command = Command::new("node");
     command.env("ZEBU_CHROMIUM", setup::chromium(progress)?).env("ZEBU_NODE_TOOLS", setup::node_tools(progress)?);
     command.env("ZEBU_PYTHON", setup::python(progress)?).env("ZEBU", zebu);
     command.envs(lab.map(|lab| ("ZEBU_DIST", lab)));
 
-    let (dir, report) = (test_dir(stage)?, new_report(stage)?);
+    let (dir, report) = (test_dir(task)?, new_report(task)?);
     command.args(["--test", "--test-reporter=spec", "--test-reporter-destination=stdout"]);
     command.args(["--test-reporter=junit", "--test-reporter-destination"]).arg(&report);
     command.arg(format!("--test-concurrency={}", batch.workers));

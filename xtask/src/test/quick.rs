@@ -4,7 +4,7 @@ use anyhow::Result;
 
 use super::COMMAND_TIMEOUT;
 use crate::progress::ProgressLine;
-use crate::stage::Outcome;
+use crate::task::Outcome;
 use crate::workspace::{cargo, changed_files};
 use crate::{lint, run, rust_tests};
 

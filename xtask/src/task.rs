@@ -1,4 +1,4 @@
-//! Commands that consist of named stages, such as `cargo xtask test`.
+//! Commands that consist of named tasks, such as `cargo xtask test`.
 
 use std::process::ExitCode;
 use std::time::Instant;
@@ -12,14 +12,14 @@ use crate::progress::ProgressLine;
 use crate::run::Finished;
 use crate::setup::Unavailable;
 
-/// One stage: the name for `--only`, a description, and the function that runs it.
-pub struct Stage {
+/// One task: the name for `--only`, a description, and the function that runs it.
+pub struct Task {
     pub name: &'static str,
     pub about: &'static str,
     pub run: fn(&ProgressLine) -> Result<Outcome>,
 }
 
-/// The result of a stage.
+/// The result of a task.
 #[derive(Default)]
 pub struct Outcome {
     pub count: Count,
@@ -28,7 +28,7 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// The result of a stage that counts as one test, and returns an error if it fails.
+    /// The result of a task that counts as one test, and returns an error if it fails.
     pub fn passed() -> Self {
         Self { count: Count::check(true), output: String::new() }
     }
@@ -49,47 +49,47 @@ impl Outcome {
         self.output.lines().filter(|line| line.contains("... skipped '") || line.starts_with("skipped '"))
     }
 
-    /// Adds the result of another part of the same stage.
+    /// Adds the result of another part of the same task.
     pub fn add(&mut self, other: Self) {
         self.count = self.count + other.count;
         self.output.push_str(&other.output);
     }
 }
 
-/// Selects the stages to run.
+/// Selects the tasks to run.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// Run only this stage. Can be repeated.
-    #[arg(long, value_name = "STAGE")]
+    /// Run only this task. Can be repeated.
+    #[arg(long, value_name = "TASK")]
     only: Vec<String>,
-    /// List the stages and exit.
+    /// List the tasks and exit.
     #[arg(long)]
     list: bool,
 }
 
 impl Args {
-    /// Whether some stages were named.
-    pub fn names_stages(&self) -> bool {
+    /// Whether some tasks were named.
+    pub fn names_tasks(&self) -> bool {
         !self.only.is_empty()
     }
 
-    fn selects(&self, stage: &Stage) -> bool {
-        self.only.is_empty() || self.only.iter().any(|name| name == stage.name)
+    fn selects(&self, task: &Task) -> bool {
+        self.only.is_empty() || self.only.iter().any(|name| name == task.name)
     }
 }
 
-/// Stages that share the machine. The next group begins when all of them have ended.
+/// Tasks that share the machine. The next group begins when all of them have ended.
 #[derive(Clone, Copy)]
 pub struct Group<'a> {
     /// They run one after the other. A failure doesn't stop the later ones.
-    pub stages: &'a [Stage],
+    pub tasks: &'a [Task],
     /// So do these, at the same time as the others.
-    pub beside: &'a [Stage],
-    /// The priority of the stages in `beside`.
+    pub beside: &'a [Task],
+    /// The priority of the tasks in `beside`.
     pub priority: Priority,
 }
 
-/// How much of the processor a stage gets while others need it too.
+/// How much of the processor a task gets while others need it too.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Priority {
     /// Only what the others leave idle.
@@ -98,47 +98,47 @@ pub enum Priority {
 }
 
 impl<'a> Group<'a> {
-    /// Stages that have the machine to themselves.
-    pub const fn alone(stages: &'a [Stage]) -> Self {
-        Group { stages, beside: &[], priority: Priority::Normal }
+    /// Tasks that have the machine to themselves.
+    pub const fn alone(tasks: &'a [Task]) -> Self {
+        Group { tasks, beside: &[], priority: Priority::Normal }
     }
 }
 
-/// The stages of a command.
+/// The tasks of a command.
 pub struct Plan<'a> {
     /// The words after `cargo xtask`.
     pub command: &'a str,
     pub groups: &'a [Group<'a>],
-    /// A stage that needs something [`Unavailable`] is listed as skipped and doesn't fail.
+    /// A task that needs something [`Unavailable`] is listed as skipped and doesn't fail.
     pub may_skip: bool,
 }
 
-/// The name of a stage with its numbers, or with the reason why it was skipped.
-type StageResult = (&'static str, Result<Count>);
+/// The name of a task with its numbers, or with the reason why it was skipped.
+type TaskResult = (&'static str, Result<Count>);
 
-/// Runs the selected stages of `command` in order.
+/// Runs the selected tasks of `command` in order.
 ///
 /// # Errors
 /// As [`Plan::run`].
-pub fn run(command: &str, stages: &[Stage], args: &Args) -> Result<ExitCode> {
-    Plan { command, groups: &[Group::alone(stages)], may_skip: false }.run(args)
+pub fn run(command: &str, tasks: &[Task], args: &Args) -> Result<ExitCode> {
+    Plan { command, groups: &[Group::alone(tasks)], may_skip: false }.run(args)
 }
 
 impl Plan<'_> {
-    /// Runs the selected stages, and prints a line with the time of each. The last line is `N passed, N failed`.
+    /// Runs the selected tasks, and prints a line with the time of each. The last line is `N passed, N failed`.
     ///
     /// # Errors
-    /// `--only` names an unknown stage.
+    /// `--only` names an unknown task.
     pub fn run(&self, args: &Args) -> Result<ExitCode> {
-        let all = || self.groups.iter().flat_map(|group| group.beside.iter().chain(group.stages));
+        let all = || self.groups.iter().flat_map(|group| group.beside.iter().chain(group.tasks));
         if args.list {
-            all().for_each(|stage| say!("{:<18} {}", stage.name, stage.about));
+            all().for_each(|task| say!("{:<18} {}", task.name, task.about));
             return Ok(ExitCode::SUCCESS);
         }
-        if let Some(unknown) = args.only.iter().find(|name| all().all(|stage| stage.name != name.as_str())) {
+        if let Some(unknown) = args.only.iter().find(|name| all().all(|task| task.name != name.as_str())) {
             bail!(
-                "unknown stage {unknown:?}; with this command and these options, choose from {}",
-                all().map(|stage| stage.name).collect::<Vec<_>>().join(", ")
+                "unknown task {unknown:?}; with this command and these options, choose from {}",
+                all().map(|task| task.name).collect::<Vec<_>>().join(", ")
             );
         }
 
@@ -149,45 +149,45 @@ impl Plan<'_> {
         Ok(self.sum_up(results))
     }
 
-    fn run_group(&self, group: &Group<'_>, args: &Args) -> Vec<StageResult> {
-        let [stages, beside] = [group.stages, group.beside].map(|list| list.iter().filter(|stage| args.selects(stage)));
-        let is_only_line = stages.clone().next().is_none();
+    fn run_group(&self, group: &Group<'_>, args: &Args) -> Vec<TaskResult> {
+        let [tasks, beside] = [group.tasks, group.beside].map(|list| list.iter().filter(|task| args.selects(task)));
+        let is_only_line = tasks.clone().next().is_none();
 
         thread::scope(|scope| {
             let others = scope.spawn(move || {
                 if !is_only_line && group.priority == Priority::Low {
                     lower_priority();
                 }
-                beside.map(|stage| self.run_stage(stage, is_only_line)).collect::<Vec<_>>()
+                beside.map(|task| self.run_task(task, is_only_line)).collect::<Vec<_>>()
             });
 
-            let own: Vec<_> = stages.map(|stage| self.run_stage(stage, true)).collect();
+            let own: Vec<_> = tasks.map(|task| self.run_task(task, true)).collect();
             others.join().unwrap_or_else(|cause| panic::resume_unwind(cause)).into_iter().chain(own).collect()
         })
     }
 
-    fn run_stage(&self, stage: &Stage, shows_activity: bool) -> StageResult {
-        let progress = if shows_activity { ProgressLine::start(stage.name) } else { ProgressLine::silent(stage.name) };
-        let outcome = match (stage.run)(&progress) {
+    fn run_task(&self, task: &Task, shows_activity: bool) -> TaskResult {
+        let progress = if shows_activity { ProgressLine::start(task.name) } else { ProgressLine::silent(task.name) };
+        let outcome = match (task.run)(&progress) {
             Ok(outcome) => outcome,
             Err(error) if self.may_skip && error.is::<Unavailable>() => {
                 progress.finish("skipped");
-                return (stage.name, Err(error));
+                return (task.name, Err(error));
             }
             Err(error) => Outcome { count: Count::check(false), output: format!("{error:#}") },
         };
 
-        // The lines of two stages must not mix.
+        // The lines of two tasks must not mix.
         let _terminal = std::io::stderr().lock();
         progress.finish(&outcome.count.to_string());
         outcome.skipped().for_each(|line| say_error!("  {line}"));
         if outcome.count.failed > 0 {
             say_error!("{}", outcome.output.trim_end());
         }
-        (stage.name, Ok(outcome.count))
+        (task.name, Ok(outcome.count))
     }
 
-    fn sum_up(&self, results: Vec<StageResult>) -> ExitCode {
+    fn sum_up(&self, results: Vec<TaskResult>) -> ExitCode {
         let (mut total, mut failed) = (Count::default(), Vec::new());
         for (name, result) in results {
             match result {
@@ -208,11 +208,11 @@ impl Plan<'_> {
 }
 
 /// On Linux a priority belongs to a thread, and the processes that it starts inherit it. Elsewhere it would be that of
-/// all stages.
+/// all tasks.
 fn lower_priority() {
     #[cfg(target_os = "linux")]
     if let Err(error) = rustix::process::nice(19) {
-        say_error!("can't lower the priority of some stages, so they may slow the tests down: {error}");
+        say_error!("can't lower the priority of some tasks, so they may slow the tests down: {error}");
     }
 }
 
@@ -221,13 +221,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stage_is_skipped_only_if_that_is_allowed_and_something_is_unavailable() {
+    fn a_task_is_skipped_only_if_that_is_allowed_and_something_is_unavailable() {
         let args = Args { only: Vec::new(), list: false };
         let exit_code = |run, may_skip| {
-            let stages = &[Stage { name: "meant to fail", about: "", run }];
+            let tasks = &[Task { name: "meant to fail", about: "", run }];
             let run = |group| Plan { command: "test", groups: &[group], may_skip }.run(&args).unwrap();
-            let as_main = run(Group::alone(stages));
-            assert_eq!(run(Group { stages: &[], beside: stages, priority: Priority::Low }), as_main);
+            let as_main = run(Group::alone(tasks));
+            assert_eq!(run(Group { tasks: &[], beside: tasks, priority: Priority::Low }), as_main);
             as_main
         };
         let unavailable: fn(&ProgressLine) -> Result<Outcome> = |_| Err(Unavailable("no browser".into()).into());
