@@ -1,10 +1,11 @@
 //! The live mode's requests to `zebu lab`, and its times.
 
-use js_sys::{Array, Date, Promise, Uint8Array};
-use wasm_bindgen::{JsCast as _, JsValue};
-use wasm_bindgen_futures::{JsFuture, spawn_local};
-use web_sys::{RequestInit, Response};
+use gloo_net::http::Request;
+use js_sys::Date;
+use wasm_bindgen_futures::spawn_local;
 use yew::Callback;
+
+const KEY_HEADER: &str = "zebu-lab";
 
 /// Why a request has no answer.
 pub enum Failure {
@@ -39,14 +40,11 @@ pub fn request(path: &str, body: Option<&str>, done: Callback<Result<Vec<u8>, Fa
     // `zebu lab` puts a key into the address if it reads with credentials.
     let search = window.location().search().unwrap_or_default();
     let key = search.split(['?', '&']).find_map(|pair| pair.strip_prefix("key=")).unwrap_or("1");
-    let init = RequestInit::new();
-    init.set_headers(&Array::of1(&Array::of2(&"zebu-lab".into(), &key.into())));
-    if let Some(body) = body {
-        init.set_method("POST");
-        init.set_body(&body.into());
-    }
+    let request = match body {
+        Some(body) => Request::post(path).header(KEY_HEADER, key).body(body),
+        None => Request::get(path).header(KEY_HEADER, key).build(),
+    };
 
-    let request = window.fetch_with_str_and_init(path, &init);
     spawn_local(async move {
         done.emit(match response(request).await {
             Ok((200, body)) => Ok(body),
@@ -61,10 +59,9 @@ pub fn request(path: &str, body: Option<&str>, done: Callback<Result<Vec<u8>, Fa
 }
 
 /// The status and the body.
-async fn response(request: Promise) -> Result<(u16, Vec<u8>), JsValue> {
-    let response: Response = JsFuture::from(request).await?.dyn_into()?;
-    let body = JsFuture::from(response.array_buffer()?).await?;
-    Ok((response.status(), Uint8Array::new(&body).to_vec()))
+async fn response(request: Result<Request, gloo_net::Error>) -> Result<(u16, Vec<u8>), gloo_net::Error> {
+    let response = request?.send().await?;
+    Ok((response.status(), response.binary().await?))
 }
 
 /// A date and a time in UTC: `2026-03-01 14:03:59 UTC`.

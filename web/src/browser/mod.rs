@@ -201,6 +201,7 @@ pub fn language() -> String {
     stored("zebu-language").or_else(|| window().and_then(|w| w.navigator().language())).unwrap_or_default()
 }
 
+/// What [`store`] has stored. gloo-storage can't do this: it throws if the browser forbids storage, and reads only JSON.
 pub fn stored(key: &str) -> Option<String> {
     window()?.local_storage().ok()??.get_item(key).ok()?
 }
