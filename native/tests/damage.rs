@@ -208,9 +208,7 @@ fn a_server_that_has_lost_its_disk_does_not_vote_before_it_has_everything() {
 
 fn with_log_disks(mut ensemble: Ensemble) -> Ensemble {
     for server in &ensemble.servers {
-        let cfg = server.dir.join("zoo.cfg");
-        let lines = fs::read_to_string(&cfg).expect("read");
-        fs::write(cfg, format!("{lines}dataLogDir={}/log-disk\n", server.dir.display())).expect("written");
+        server.configure(&format!("dataLogDir={}/log-disk", server.dir.display()));
     }
     ensemble.start();
     ensemble

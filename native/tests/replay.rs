@@ -22,16 +22,11 @@ fn dir(server: &Server) -> PathBuf {
     server.dir.join("recording")
 }
 
-fn configure(server: &Server, line: &str) {
-    let mut cfg = fs::File::options().append(true).open(server.dir.join("zoo.cfg")).unwrap();
-    writeln!(cfg, "{line}").unwrap();
-}
-
 /// Servers that record, and are not started yet.
 fn ensemble(count: usize, extra: &str) -> Ensemble {
     let ensemble = Ensemble::new(count, extra);
     for server in &ensemble.servers {
-        configure(server, &format!("recording.dir={}", dir(server).display()));
+        server.configure(&format!("recording.dir={}", dir(server).display()));
     }
     ensemble
 }
@@ -248,7 +243,7 @@ fn a_recording_is_private_and_has_the_rules_of_access_without_passwords() {
     let jaas = server.dir.join("jaas.conf");
     let users = r#"Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_bob="bobs-password"; };"#;
     fs::write(&jaas, users).unwrap();
-    configure(server, &format!("java.security.auth.login.config={}", jaas.display()));
+    server.configure(&format!("java.security.auth.login.config={}", jaas.display()));
     server.start();
     wait_for_log(server, RECORDS, 1);
     let mut client = server.client();

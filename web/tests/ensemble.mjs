@@ -2,12 +2,10 @@
 
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
-import { connect } from 'node:net';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { folder } from './page.mjs';
-import { eventually, freePorts, run, zebu } from './real.mjs';
+import { eventually, fields, fourLetters, freePorts, run, zebu } from './real.mjs';
 
 export const VOTERS = [11, 22, 33];
 export const OBSERVER = 44;
@@ -37,13 +35,8 @@ export async function ensemble(context, kinds, settings = () => []) {
     processes[id] = kind === 'apache' ? run(context, java, 'java') : run(context, ['serve', file], kind === 'zebu' ? zebu : kind);
   }
 
-  async function word(id, name) {
-    const socket = connect(port, host(id));
-    socket.write(name);
-    return text(socket).catch(() => '');
-  }
-  const fields = async (id, name, separator) => Object.fromEntries((await word(id, name)).split('\n').map((line) => line.split(separator)));
-  const srvr = (id) => fields(id, 'srvr', ': ');
+  const word = (id, name) => fourLetters(host(id), port, name);
+  const srvr = async (id) => fields(await word(id, 'srvr'), ': ');
   const serving = (id) => eventually(`server ${id} serves`, async () => (await srvr(id)).Mode);
   const leader = () => eventually('a leader', async () => {
     const modes = await Promise.all(ids.map(async (id) => (await srvr(id)).Mode));
@@ -55,7 +48,7 @@ export async function ensemble(context, kinds, settings = () => []) {
   const client = (id) => `${host(id)}:${port}`;
   return {
     start, word, srvr, serving, leader, host, dir, client, processes,
-    mntr: (id) => fields(id, 'mntr', '\t'),
+    mntr: async (id) => fields(await word(id, 'mntr'), '\t'),
     admin: (id) => `${host(id)}:${port + 3}`,
     clients: ids.map(client).join(','),
     kill: (id) => processes[id].stop('SIGKILL'),

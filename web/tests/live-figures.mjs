@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { Lab, folder, launch } from './page.mjs';
-import { run, zebu, zebuDemo, zebuLab } from './real.mjs';
+import { zebu, zebuDemo, zebuLab } from './real.mjs';
 
 const IDS = [1, 2, 3];
 const ROUNDS = Number(process.env.ROUNDS ?? 7);
@@ -28,7 +28,7 @@ function measure(name, body) {
     const [demo, browser] = [await zebuDemo(context), await launch()];
     context.after(() => browser.close());
     await demo.stop('SIGTERM');
-    const start = (id) => run(context, ['serve', join(demo.dir(id), 'zoo.cfg')]);
+    const start = (id) => demo.serve(id);
     const servers = IDS.map(start);
     await demo.serving();
     await body({ context, demo, browser, servers, start, watch: () => zebuLab(context, '-s', IDS.map(demo.admin).join(',')) });

@@ -1,11 +1,11 @@
 // The live mode, with real processes.
 
 import assert from 'node:assert/strict';
-import { appendFileSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { zxid } from './page.mjs';
-import { eventually, run, zebuDemo, zebuLab } from './real.mjs';
+import { eventually, zebuDemo, zebuLab } from './real.mjs';
 import { fresh, suite } from './suite.mjs';
 
 const on = suite();
@@ -145,10 +145,7 @@ test('recordings and data directories open in the lab', async (context) => {
   const demo = await zebuDemo(context);
   await demo.stop('SIGTERM');
   const recording = (id) => join(demo.dir(id), 'recording');
-  const processes = [1, 2, 3].map((id) => {
-    appendFileSync(join(demo.dir(id), 'zoo.cfg'), `recording.dir=${recording(id)}\n`);
-    return run(context, ['serve', join(demo.dir(id), 'zoo.cfg')]);
-  });
+  const processes = [1, 2, 3].map((id) => demo.serve(id, `recording.dir=${recording(id)}`));
   await demo.serving();
   const empty = Number((await demo.mntr(1)).zk_znode_count);
   await demo.cli('create /kept recorded');
@@ -181,8 +178,7 @@ test('"what if" and Explore get the real leader and weights, also from one watch
   const demo = await zebuDemo(context);
   await demo.stop('SIGTERM');
   for (const id of [1, 2, 3]) {
-    appendFileSync(join(demo.dir(id), 'zoo.cfg'), 'group.1=1:2:3\nweight.1=3\n');
-    run(context, ['serve', join(demo.dir(id), 'zoo.cfg')]);
+    demo.serve(id, 'group.1=1:2:3', 'weight.1=3');
     await eventually(`server ${id} serves`, async () => (await demo.mntr(id)).zk_server_state);
   }
   const lab = await fresh(on, { address: (await zebuLab(context, '-s', demo.admin(1))).address });

@@ -2,7 +2,7 @@
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, readFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -54,6 +54,16 @@ export function run(context, args, program = zebu) {
   return { pid: child.pid, stdin: child.stdin, stop, says, output: () => output };
 }
 
+// The answer to a four-letter word. It is empty if the server can't be reached.
+export function fourLetters(host, port, word) {
+  const socket = connect(port, host);
+  socket.write(word);
+  return text(socket).catch(() => '');
+}
+
+// The lines of such an answer, by their names.
+export const fields = (answer, separator) => Object.fromEntries(answer.split('\n').map((line) => line.split(separator)));
+
 export async function zebuLab(context, ...args) {
   const lab = run(context, ['lab', '--http', '127.0.0.1:0', ...labFiles, ...args]);
   return { ...lab, address: (await lab.says(/The lab is at (\S+)\n/))[1] };
@@ -65,11 +75,8 @@ export async function zebuDemo(context) {
   const demo = run(context, ['demo', '--data', data, '--http', `127.0.0.1:${http}`, ...ports, ...labFiles]);
   const [, leader, leaderPid] = (await demo.says(/server (\d) \(pid (\d+)\) leads/)).map(Number);
   const servers = [1, 2, 3].map((id) => `127.0.0.1:${http + id}`).join(',');
-  const mntr = async (id) => {
-    const socket = connect(http + id, '127.0.0.1');
-    socket.write('mntr');
-    return Object.fromEntries((await text(socket).catch(() => '')).split('\n').map((line) => line.split('\t')));
-  };
+  const dir = (id) => join(data, `server${id}`);
+  const mntr = async (id) => fields(await fourLetters('127.0.0.1', http + id, 'mntr'), '\t');
   const serving = async () => {
     for (const id of [1, 2, 3]) await eventually(`server ${id} serves`, async () => (await mntr(id)).zk_server_state);
   };
@@ -84,8 +91,14 @@ export async function zebuDemo(context) {
     url: `http://127.0.0.1:${http}/`,
     address: `http://127.0.0.1:${http}/#/live`,
     admin: (id) => `127.0.0.1:${http + 9 + id}`,
-    dir: (id) => join(data, `server${id}`),
+    dir,
     log: (id) => readFileSync(join(data, `server${id}/zebu.log`), 'utf8'),
+    // Starts one server on its own after the demo has stopped, with more lines in its zoo.cfg.
+    serve(id, ...settings) {
+      const file = join(dir(id), 'zoo.cfg');
+      for (const line of settings) appendFileSync(file, `${line}\n`);
+      return run(context, ['serve', file]);
+    },
     async cli(...lines) {
       const shell = promisify(execFile)(zebu, ['cli', '-s', servers]);
       shell.child.stdin.end(`${lines.join('\n')}\n`);

@@ -12,6 +12,7 @@ import shutil
 import time
 from collections.abc import Callable, Iterable
 
+import command_line
 import machines
 from machines import OBSERVER, STEP_SECONDS, VOTER, within
 from plan import Action
@@ -246,7 +247,7 @@ class Operator:
         return int(str(json.loads(report)["zxid"]), 0)
 
     def zebu(self, *arguments: object) -> str:
-        done = machines.zebu(*arguments)
+        done = command_line.zebu(*arguments)
         if done.returncode != 0:
             raise Failed(f"`{' '.join(done.args)}` failed: {(done.stdout + done.stderr).strip()}")
         return done.stdout

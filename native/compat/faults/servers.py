@@ -82,17 +82,8 @@ class HostServer(Machine):
             command = ["sh", "-c", join, str(self.cgroup / "cgroup.procs"), *command]
         return [*hosts.inside(self.id), *command]
 
-    def four_letters(self, word: str) -> str:
-        try:
-            source = (hosts.WATCHER, 0)
-            with socket.create_connection((self.host, self.client_port), LOOK_PATIENCE, source) as connection:
-                connection.sendall(word.encode())
-                answer = b""
-                while chunk := connection.recv(4096):
-                    answer += chunk
-                return answer.decode()
-        except OSError:
-            return ""
+    def connect(self) -> socket.socket:
+        return socket.create_connection((self.host, self.client_port), LOOK_PATIENCE, (hosts.WATCHER, 0))
 
     def data(self) -> pathlib.Path:
         return self.disk.folder / "version-2"

@@ -9,6 +9,7 @@ import tempfile
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests/kazoo"))
 
+from command_line import zebu_result
 from ensemble import PATIENCE, Ensemble, EnsembleTest
 from kazoo.security import make_acl
 from kdc import REALM, Kdc
@@ -101,9 +102,7 @@ class KerberosTest(EnsembleTest):
         return {KRB5_CONF: config} | NO_HOST | NO_REALM
 
     def zebu(self, *arguments):
-        command = [os.environ["ZEBU"], *arguments, self.server.config]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE)
-        return done.returncode, done.stdout + done.stderr
+        return zebu_result(*arguments, self.server.config)
 
     def test_names_and_acls_are_as_in_apache(self):
         for properties, name in [

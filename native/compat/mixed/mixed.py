@@ -12,6 +12,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 
 from systems import ApacheServer  # noqa: E402
 
+import command_line  # noqa: E402
 from ensemble import PATIENCE, Ensemble, EnsembleTest, Server, wait_for  # noqa: E402
 from trees import CONFIG, tree_of  # noqa: E402
 
@@ -106,7 +107,6 @@ def java(main, *arguments):
 
 def zebu(*arguments, code=0):
     """Runs a `zebu` command and returns its output. It must end with this exit code."""
-    command = [os.environ["ZEBU"], *map(str, arguments)]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False)
-    assert done.returncode == code, f"{command} ended with {done.returncode}:\n{done.stdout[-2000:]}\n{done.stderr}"
+    done = command_line.zebu(*arguments)
+    assert done.returncode == code, f"{done.args} ended with {done.returncode}:\n{done.stdout[-2000:]}\n{done.stderr}"
     return done.stdout

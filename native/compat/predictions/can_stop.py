@@ -25,9 +25,9 @@ from subprocess import DEVNULL, PIPE, Popen
 sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / folder) for folder in (".", "faults", "../tests/kazoo")]
 
 import hosts
+from command_line import zebu
 from ensemble import PATIENCE, wait_for
 from failures import inject
-from machines import zebu
 from measurement import first_writes
 from pairs import Json, at, deployment, fault, link, slow
 from testbed import Host, Testbed

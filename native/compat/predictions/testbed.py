@@ -28,7 +28,7 @@ class Host(Machine):
         self.is_full = self.is_paused = False
         self._library, self._boots = library, 0
         self.folder.mkdir(parents=True)
-        (self.folder / "myid").write_text(str(self.id))
+        self.write_id()
 
     def boot(self, relay: Relay) -> None:
         """Gives it a new namespace, which knows none of the earlier connections."""

@@ -72,7 +72,7 @@ class Member(Server):
         self._started_at = 0.0
 
         self.folder.mkdir()
-        (self.folder / "myid").write_text(f"{server_id}\n")
+        self.write_id()
         self.set_sync_time(0)
 
         certified = network.addresses(server_id) if network.story.addresses == "literal" else [name(server_id)]
@@ -117,9 +117,8 @@ class Member(Server):
             old.unlink()
 
         own = self._ensemble_settings() if members else {"clientPort": CLIENT_PORT}
-        lines = [f"{key}={value}" for key, value in (SETTINGS | {"dataDir": self.folder} | own | settings).items()]
-        lines += members.lines(self.network, self.id) if members else []
-        self.config.write_text("\n".join(lines) + "\n")
+        member_lines = members.lines(self.network, self.id) if members else []
+        self.write_config(SETTINGS | {"dataDir": self.folder} | own | settings, member_lines)
 
     def _ensemble_settings(self) -> dict[str, object]:
         story = self.network.story

@@ -65,6 +65,12 @@ impl Drop for Server {
 }
 
 impl Server {
+    /// Adds a line to its `zoo.cfg`, for the next start.
+    pub fn configure(&self, line: &str) {
+        let mut cfg = fs::File::options().append(true).open(self.dir.join("zoo.cfg")).expect("a zoo.cfg");
+        writeln!(cfg, "{line}").expect("written");
+    }
+
     /// Starts the process.
     pub fn start(&mut self) {
         self.start_by(&[]);

@@ -4,9 +4,9 @@ import json
 import os
 import pathlib
 import socket
-import subprocess
 
-from ensemble import PATIENCE, Ensemble, EnsembleTest, Server, wait_for
+from command_line import zebu
+from ensemble import Ensemble, EnsembleTest, Server, wait_for
 from kazoo.security import make_acl
 from load import Load
 from test_operator import ask_http
@@ -50,8 +50,7 @@ class BackupTest(EnsembleTest):
 
     def zebu(self, *arguments: object, code: int = 0) -> str:
         """Runs a command that must end with this exit code. Returns its output, or its errors if it failed."""
-        command = [os.environ["ZEBU"], *map(str, arguments)]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False)
+        done = zebu(*arguments)
         self.assertEqual(done.returncode, code, done.stderr)
         return done.stderr if code else done.stdout
 

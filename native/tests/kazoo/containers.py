@@ -17,8 +17,9 @@ import tempfile
 import unittest
 from collections.abc import Iterable, Iterator
 
+from command_line import zebu
 from ensemble import PATIENCE, wait_for
-from machines import Machine, Machines, zebu
+from machines import Machine, Machines
 
 PACKAGING = pathlib.Path(__file__).resolve().parents[3] / "packaging"
 CLONE_NEWNET = 0x40000000

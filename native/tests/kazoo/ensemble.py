@@ -106,6 +106,14 @@ class Server:
     def config(self):
         return self.folder / "zoo.cfg"
 
+    def write_id(self):
+        (self.folder / "myid").write_text(f"{self.id}\n")
+
+    def write_config(self, settings, member_lines=()):
+        """Writes `zoo.cfg`, without the settings that are None."""
+        lines = [f"{key}={value}" for key, value in settings.items() if value is not None]
+        self.config.write_text("\n".join([*lines, *member_lines, ""]))
+
     def command(self):
         return [os.environ["ZEBU"], "serve", str(self.config)]
 
@@ -156,10 +164,13 @@ class Server:
                 return int(line.split()[1])
         raise AssertionError("no VmRSS")
 
+    def connect(self):
+        return socket.create_connection((self.host, self.client_port), timeout=5)
+
     def four_letters(self, word):
         """The answer to a four-letter word; empty when the server cannot be reached."""
         try:
-            with socket.create_connection((self.host, self.client_port), timeout=5) as connection:
+            with self.connect() as connection:
                 connection.sendall(word.encode())
                 answer = b""
                 while chunk := connection.recv(4096):
@@ -224,9 +235,8 @@ class Ensemble:
         for peer in self.servers.values():
             role = "observer" if peer.id in self.observer_ids else "participant"
             lines[f"server.{peer.id}"] = f"{peer.host}:{peer.quorum_port}:{peer.election_port}:{role}"
-        lines = {key: value for key, value in lines.items() if value is not None}
-        server.config.write_text("".join(f"{key}={value}\n" for key, value in lines.items()))
-        (server.folder / "myid").write_text(f"{server.id}\n")
+        server.write_config(lines)
+        server.write_id()
 
     def start(self):
         for server in self.servers.values():

@@ -4,18 +4,17 @@ from __future__ import annotations
 
 import contextlib
 import itertools
-import os
 import pathlib
 import shutil
 import socket
 import struct
-import subprocess
 import threading
 import time
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, BinaryIO
 
 import raw
+from command_line import zebu
 from ensemble import PATIENCE, Ensemble, Server, free_ports, synced, wait_for
 
 VOTER, OBSERVER = "participant", "observer"
@@ -52,9 +51,7 @@ def write_config(server: Server, settings: Mapping[str, Any], member_lines: Iter
     """Replaces all configuration files of a server."""
     for dynamic in server.folder.glob("zoo.cfg.dynamic*"):
         dynamic.unlink()
-    settings = {"clientPort": server.client_port, "clientPortAddress": server.host, **settings}
-    lines = [f"{key}={value}" for key, value in settings.items()]
-    server.config.write_text("\n".join([*lines, *member_lines, ""]))
+    server.write_config({"clientPort": server.client_port, "clientPortAddress": server.host, **settings}, member_lines)
 
 
 def within(seconds: float, condition: Callable[[], object]) -> bool:
@@ -65,11 +62,6 @@ def within(seconds: float, condition: Callable[[], object]) -> bool:
             return False
         time.sleep(0.05)
     return True
-
-
-def zebu(*arguments: object) -> subprocess.CompletedProcess[str]:
-    command = [os.environ["ZEBU"], *map(str, arguments)]
-    return subprocess.run(command, capture_output=True, text=True, timeout=2 * PATIENCE, check=False)
 
 
 def reconfigure(server: Server, member_lines: list[str]) -> None:

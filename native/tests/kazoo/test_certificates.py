@@ -1,17 +1,16 @@
 """Trials of the own certificate, PEM files as people make them, and files with several revocation lists."""
 
 import json
-import os
-import subprocess
 import textwrap
 import time
 
 from certificates import Authority, name
+from command_line import zebu
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.x509.oid import ExtendedKeyUsageOID as Usage
 from cryptography.x509.oid import NameOID
-from ensemble import PATIENCE, wait_for
+from ensemble import wait_for
 from secured import TLS, context, logged, replace, shown_name
 from test_secure_peers import Secured, response
 
@@ -19,10 +18,6 @@ CLIENT_PORT = {key.replace("ssl.quorum", "ssl"): value for key, value in TLS.ite
     "client.portUnification": "true",
     "client.certReload": "true",
 }
-
-
-def zebu(*words):
-    return subprocess.run([os.environ["ZEBU"], *words], capture_output=True, text=True, timeout=PATIENCE, check=False)
 
 
 def only(usage):

@@ -9,9 +9,10 @@ import tempfile
 import time
 
 import yaml
+from command_line import zebu
 from containers import PACKAGING, Containers, Image, line, own_network, shell
 from ensemble import EnsembleTest, wait_for
-from machines import voters, zebu
+from machines import voters
 
 SECRET = "0123456789abcdef" * 4 + "\n"
 MEMBERS = "server.1=zoo1:2888:3888;2181 server.2=zoo2:2888:3888;2181"

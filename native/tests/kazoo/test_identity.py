@@ -5,8 +5,9 @@ import socket
 import time
 
 import raw
+from command_line import zebu
 from ensemble import EnsembleTest, synced, wait_for
-from machines import FOREIGN, RECONFIG, Machines, reconfigure, voters, zebu
+from machines import FOREIGN, RECONFIG, Machines, reconfigure, voters
 
 THREE, FOUR = voters((1, 2, 3)), voters((1, 2, 3, 4))
 

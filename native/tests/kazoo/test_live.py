@@ -3,7 +3,6 @@
 import base64
 import json
 import os
-import pathlib
 import re
 import shutil
 import subprocess
@@ -15,9 +14,10 @@ import urllib.request
 
 import raw
 from backups import admin_port
-from ensemble import PATIENCE, Ensemble, EnsembleTest, Server, free_ports, synced, wait_for
+from ensemble import PATIENCE, EnsembleTest, free_ports, synced, wait_for
 from kazoo.exceptions import CancelledError
 from kazoo.security import make_acl, make_digest_acl
+from slow_disk import EnsembleWithSwitches
 
 SETTINGS = {
     "admin.enableServer": "true",
@@ -38,21 +38,10 @@ def get(url, **headers):
         return response.status, json.loads(text) if text.startswith("{") else text
 
 
-class ServerWithSwitches(Server):
-    def command(self):
-        return ["env", f"LD_PRELOAD={self.folder.parent}/disk.so", f"DISK_SWITCHES={self.folder}", *super().command()]
-
-
-class EnsembleWithSwitches(Ensemble):
-    server_class = ServerWithSwitches
-
-
 class LiveTest(EnsembleTest):
     def begin(self, size=3, **settings):
         self.ensemble = EnsembleWithSwitches(self._testMethodName, size, **SETTINGS, **settings)
         self.addCleanup(self.ensemble.close)
-        source = pathlib.Path(__file__).with_name("slow_disk.c")
-        subprocess.run(["cc", "-shared", "-fPIC", source, "-o", self.ensemble.folder / "disk.so"], check=True)
         return self.ensemble.start()
 
     def lab(self, *options, port=admin_port):

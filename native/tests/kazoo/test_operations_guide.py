@@ -131,7 +131,7 @@ class Guide(EnsembleTest):
     def test_if_the_new_servers_started_first(self):
         machines = self.begin({})
         for server_id in THREE:
-            (machines[server_id].folder / "myid").write_text(str(server_id))
+            machines[server_id].write_id()
         machines.restart(2, THREE)
         machines.restart(3, THREE)
         machines.client(machines[2]).stop()

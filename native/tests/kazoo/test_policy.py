@@ -8,6 +8,7 @@ import re
 import subprocess
 
 from certificates import Authority
+from command_line import zebu
 from ensemble import PATIENCE, Ensemble, EnsembleTest, free_ports, wait_for
 from kazoo.security import make_acl, make_digest_acl, make_digest_acl_credential
 from secured import context, equip
@@ -22,10 +23,6 @@ SASL = {
     "java.security.auth.login.config": lambda server: server.folder / "users.conf",
     "sessionRequireClientSASLAuth": "true",
 }
-
-
-def zebu(*words):
-    return subprocess.run([os.environ["ZEBU"], *map(str, words)], capture_output=True, timeout=PATIENCE, check=False)
 
 
 class Policy(EnsembleTest):
@@ -131,7 +128,7 @@ class Policy(EnsembleTest):
 
             folder = self.server.folder
             backup = ("backup", folder / "backup", "--overwrite", "-s", f"127.0.0.1:{self.server.admin_port}")
-            self.assertIn(b"requires a login", zebu(*backup).stderr)
+            self.assertIn("requires a login", zebu(*backup).stderr)
             for login, encoding in ((right, "utf-8-sig"), (SUPER, "utf-16")):
                 (folder / "login").write_text(f"{login}\r\n", encoding=encoding)
                 self.assertEqual(zebu(*backup, "--auth-file", folder / "login").returncode, 0, login)
@@ -231,8 +228,8 @@ class Policy(EnsembleTest):
     def test_only_an_undecided_configuration_gets_a_warning(self):
         for value in ("true", "false", None):
             self.serve({"admin.checkEveryAcl": value})
-            for output in (zebu("migrate", "check", self.server.config).stdout, self.server.log.read_bytes()):
-                self.assertEqual(b"admin.checkEveryAcl is not set" in output, value is None)
+            for output in (zebu("migrate", "check", self.server.config).stdout, self.server.log.read_text()):
+                self.assertEqual("admin.checkEveryAcl is not set" in output, value is None)
 
     def test_foreign_sites_are_refused(self):
         self.serve({"admin.allowedHosts": "one.example, https://Proxy.example:8443/"})

@@ -1,20 +1,13 @@
 """`sessionSecretFile`: a session's id is not enough to continue it."""
 
 import hmac
-import os
 import struct
-import subprocess
 
-from ensemble import PATIENCE, Ensemble, EnsembleTest, synced
+from command_line import zebu_result
+from ensemble import Ensemble, EnsembleTest, synced
 from raw import connect_request, frame, open_port
 
 OLD, NEW = "0123456789abcdef" * 4, "fedcba9876543210" * 4
-
-
-def zebu(*args):
-    command = [os.environ["ZEBU"], *map(str, args)]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False)
-    return done.returncode, done.stdout + done.stderr
 
 
 def password_of(secret, session):
@@ -97,7 +90,7 @@ class SessionSecret(EnsembleTest):
         for server in servers:
             server.stop()
             (server.folder / "secret").unlink()
-            code, output = zebu("replay", server.folder / "recording")
+            code, output = zebu_result("replay", server.folder / "recording")
             self.assertEqual(code, 0, output)
             written = b"".join(file.read_bytes() for file in server.folder.rglob("*") if file.is_file())
             for private in [OLD.encode(), NEW.encode(), password, password.hex().encode()]:
@@ -122,7 +115,7 @@ class SessionSecret(EnsembleTest):
             (OLD * 300, "check the path"),
         ]:
             self.configure(server, text)
-            code, output = zebu("serve", server.config)
+            code, output = zebu_result("serve", server.config)
             self.assertNotEqual(code, 0)
             self.assertIn(why, output)
             self.assertNotIn(OLD[:16], output)
@@ -132,7 +125,7 @@ class SessionSecret(EnsembleTest):
         secret = folder / "1" / "session-secret"
 
         def init(server_id, *options):
-            return zebu("init", folder / str(server_id), "--servers", "a,b,c", "--id", server_id, *options)
+            return zebu_result("init", folder / str(server_id), "--servers", "a,b,c", "--id", server_id, *options)
 
         self.assertIn("only server 1", init(2, "--new-session-secret")[1])
         self.assertIn("can't be read", init(2, "--session-secret-file", secret)[1])

@@ -13,9 +13,9 @@ import unittest
 import urllib.request
 
 from certificates import Authority
+from command_line import zebu_result
 from cryptography.x509.oid import NameOID
 from ensemble import PATIENCE, Ensemble, EnsembleTest, Server, free_ports, wait_for
-from test_start import zebu
 
 # The digest id of super:test.
 SUPER = "super:D/InIHSb7yEEbrWz8b9l71RjZJU="
@@ -56,9 +56,9 @@ class Folder(unittest.TestCase):
         words = ["zoo.cfg", "-Dzookeeper.4lw.commands.whitelist=ruok"]
         self.serves(self.serve(*words, cwd=self.conf, JVMFLAGS="-Dzookeeper.extendedTypesEnabled=true"))
         cli = ["cli", "-s", self.server.address]
-        self.assertEqual(zebu(*cli, "create", "-t", "9000000", "/ttl", "x", "world:anyone:c")[0], 0)
-        self.assertEqual(zebu(*cli, "get", "/ttl")[0], 1)
-        self.assertEqual(zebu(*cli, "--auth", "digest:super:test", "get", "/ttl")[0], 0)
+        self.assertEqual(zebu_result(*cli, "create", "-t", "9000000", "/ttl", "x", "world:anyone:c")[0], 0)
+        self.assertEqual(zebu_result(*cli, "get", "/ttl")[0], 1)
+        self.assertEqual(zebu_result(*cli, "--auth", "digest:super:test", "get", "/ttl")[0], 0)
         self.assertEqual(self.server.four_letters("ruok"), "imok")
         self.assertFalse((self.conf / "ran").exists())
         log = self.server.log.read_text()
@@ -71,7 +71,7 @@ class Folder(unittest.TestCase):
         (self.conf / "jaas").write_text(server + 'Unused { x required a="${unknown}"; };')
         (self.conf / "java.env").write_text("JVMFLAGS=-Djava.security.auth.login.config==$ZOOBINDIR/../conf/jaas")
         self.configure("more=hidden3", "ssl.keyStore.location=")
-        code, output = zebu("migrate", "check", self.conf)
+        code, output = zebu_result("migrate", "check", self.conf)
         self.assertEqual((code, "-Dpw=VALUE" in output), (1, True), output)
 
         self.serves(self.serve(self.conf, "-Dpw=hidden1"))
@@ -79,7 +79,7 @@ class Folder(unittest.TestCase):
         login = ["cli", "-s", self.server.address, "--sasl-user", "a", "--sasl-password-file", password, "ls", "/"]
         for text, works in [("hidden12hidden3", True), ("${pw}", False)]:
             password.write_text(text)
-            self.assertEqual(zebu(*login)[0] == 0, works)
+            self.assertEqual(zebu_result(*login)[0] == 0, works)
         self.assertNotIn("hidden", self.server.log.read_text())
 
     def test_free_ports_sha3_and_the_largest_buffer(self):
@@ -91,8 +91,9 @@ class Folder(unittest.TestCase):
         address = re.search(r"listening for clients on (\S+)", self.server.log.read_text())[1]
 
         cli, digest = ["cli", "-s", address], base64.b64encode(hashlib.sha3_256(b"ann:pw").digest()).decode()
-        self.assertEqual(zebu(*cli, "setAcl", "/", f"digest:ann:{digest}:cdrwa")[0], 0)
-        self.assertEqual([zebu(*cli, "--auth", f"digest:ann:{word}", "ls", "/")[0] for word in ("pw", "no")], [0, 1])
+        self.assertEqual(zebu_result(*cli, "setAcl", "/", f"digest:ann:{digest}:cdrwa")[0], 0)
+        codes = [zebu_result(*cli, "--auth", f"digest:ann:{word}", "ls", "/")[0] for word in ("pw", "no")]
+        self.assertEqual(codes, [0, 1])
         with urllib.request.urlopen(f"{url}/configuration", timeout=PATIENCE) as answer:
             self.assertEqual(f"127.0.0.1:{json.load(answer)['client_port']}", address)
         snapshot = urllib.request.Request(f"{url}/snapshot", headers={"Authorization": "digest ann:pw"})
@@ -101,17 +102,18 @@ class Folder(unittest.TestCase):
 
     def test_check_and_serve_agree(self):
         (self.conf / "java.env").write_text('JVMFLAGS="-Xmx1g\n-Dzookeeper.snapCount=9\n-Dzookeeper.oraclePath=x"\n')
-        code, output = zebu("migrate", "check", self.conf, "--json", "-Dzookeeper.preAllocSize=1", "-Djute.maxbuffer=x")
+        properties = ["-Dzookeeper.preAllocSize=1", "-Djute.maxbuffer=x"]
+        code, output = zebu_result("migrate", "check", self.conf, "--json", *properties)
         found = [(one["line"], one["verdict"], one["key"]) for one in json.loads(output)["settings"][5:]]
         in_script = [(1, "irrelevant", None), (2, "supported", "snapCount"), (3, "ignored", None)]
         self.assertEqual((code, found), (1, [*in_script, (None, "overridden", None), (None, "refused", None)]))
-        code, output = zebu("serve", self.conf, "-Djute.maxbuffer=x")
+        code, output = zebu_result("serve", self.conf, "-Djute.maxbuffer=x")
         self.assertEqual(code, 2)
         self.assertIn("command line: -Djute.maxbuffer=x is refused", output)
-        self.assertEqual(zebu("migrate", "check", self.conf)[0], 0)
+        self.assertEqual(zebu_result("migrate", "check", self.conf)[0], 0)
         (self.conf / "java.env").write_text('JVMFLAGS="')
-        self.assertEqual(zebu("migrate", "check", self.conf)[0], 2)
-        self.assertEqual(zebu("migrate", "check", self.conf, "--ignore-java-env")[0], 0)
+        self.assertEqual(zebu_result("migrate", "check", self.conf)[0], 2)
+        self.assertEqual(zebu_result("migrate", "check", self.conf, "--ignore-java-env")[0], 0)
         self.assertFalse((self.folder / "data").exists())
 
     def test_relative_paths_start_at_the_working_directory(self):
@@ -127,7 +129,7 @@ class Folder(unittest.TestCase):
 
     def test_without_autocreate_the_data_directory_must_exist(self):
         self.configure("datadir.autocreate=false")
-        self.assertEqual(zebu("migrate", "check", self.conf)[0], 1)
+        self.assertEqual(zebu_result("migrate", "check", self.conf)[0], 1)
         self.assertEqual(self.serve("conf").wait(PATIENCE), 3)
         self.assertFalse((self.folder / "data").exists())
         (self.folder / "data/version-2").mkdir(parents=True)
@@ -156,14 +158,14 @@ class Folder(unittest.TestCase):
         line = self.member(f";;127.0.0.1:{first}", *tls, "reconfigEnabled=true", "skipACL=yes")
 
         def cli(port, *words):
-            code, output = zebu("cli", "-s", f"127.0.0.1:{port}", "--ca", authority.path, *words)
+            code, output = zebu_result("cli", "-s", f"127.0.0.1:{port}", "--ca", authority.path, *words)
             self.assertEqual(code, 0, output)
 
         self.serves(self.serve("conf"))
         cli(first, "reconfig", "-add", f"{line};;127.0.0.1:{second}")
         wait_for("the new port is open", lambda: f"127.0.0.1:{second} after" in self.server.log.read_text())
         cli(second, "create", "/moved")
-        self.assertEqual(zebu("migrate", "check", self.conf)[0], 0)
+        self.assertEqual(zebu_result("migrate", "check", self.conf)[0], 0)
 
 
 class Roles(EnsembleTest):

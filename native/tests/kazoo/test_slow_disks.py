@@ -1,14 +1,13 @@
 """Disks that are slow or hang, in every role."""
 
 import contextlib
-import pathlib
 import struct
-import subprocess
 import sys
 import time
 
 import raw
-from ensemble import PATIENCE, Ensemble, EnsembleTest, Server, synced, wait_for
+from ensemble import PATIENCE, EnsembleTest, synced, wait_for
+from slow_disk import EnsembleWithSwitches
 
 SET_DATA = 5
 VALUE = bytes(1_000_000)
@@ -17,26 +16,12 @@ OFFERED = 200
 MOST_GROWTH_MIB = 165
 
 
-class ServerWithSwitches(Server):
-    def command(self):
-        return ["env", f"LD_PRELOAD={self.folder.parent}/disk.so", f"DISK_SWITCHES={self.folder}", *super().command()]
-
-    def unsynced_mib(self):
-        return int(self.monitored().get("zk_unsynced_bytes", 0)) >> 20
-
-
-class EnsembleWithSwitches(Ensemble):
-    server_class = ServerWithSwitches
-
-
 class SlowDisks(EnsembleTest):
     def begin(self, **settings):
         # The long limits show that memory is limited by bytes, and not only by a timeout.
         settings = {"syncLimit": 240, "initLimit": 240, "maxSessionTimeout": 300_000, **settings}
         self.ensemble = EnsembleWithSwitches(self._testMethodName, **settings)
         self.addCleanup(self.ensemble.close)
-        source = pathlib.Path(__file__).with_name("slow_disk.c")
-        subprocess.run(["cc", "-shared", "-fPIC", source, "-o", self.ensemble.folder / "disk.so"], check=True)
         self.leader = self.ensemble.start().leader()
         self.client = self.ensemble.client(self.leader, timeout=300)
         self.client.create("/a")

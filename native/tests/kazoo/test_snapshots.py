@@ -3,11 +3,10 @@
 import os
 import pathlib
 import shutil
-import subprocess
 
 from backups import ADMIN, BackupTest, znodes
 from ensemble import PATIENCE, synced, wait_for
-from test_slow_disks import EnsembleWithSwitches
+from slow_disk import EnsembleWithSwitches
 
 SNAP_COUNT = 400
 SIZE = 500_000
@@ -21,8 +20,6 @@ class Snapshots(BackupTest):
     def begin(self, size, count=12, **settings):
         self.ensemble = EnsembleWithSwitches(self._testMethodName, size, snapCount=SNAP_COUNT, **ADMIN, **settings)
         self.addCleanup(self.ensemble.close)
-        source = pathlib.Path(__file__).with_name("slow_disk.c")
-        subprocess.run(["cc", "-shared", "-fPIC", source, "-o", self.ensemble.folder / "disk.so"], check=True)
         self.leader = self.ensemble.start().leader()
         self.client = self.ensemble.client(self.leader, timeout=300)
         for number in range(count):

@@ -9,14 +9,8 @@ import tempfile
 import time
 import unittest
 
+from command_line import zebu_result
 from ensemble import PATIENCE, Ensemble, free_ports, wait_for
-
-
-def zebu(*words):
-    """Runs the program. Returns the exit code and the output."""
-    command = [os.environ["ZEBU"], *map(str, words)]
-    ended = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False)
-    return ended.returncode, ended.stdout + ended.stderr
 
 
 class StartTest(unittest.TestCase):
@@ -36,31 +30,31 @@ class StartTest(unittest.TestCase):
     def test_a_new_server_runs_with_the_written_configuration(self):
         client, admin = free_ports(2)
         folder = self.folder / "new"
-        code, output = zebu("init", folder, "--client-port", client, "--admin-port", admin)
+        code, output = zebu_result("init", folder, "--client-port", client, "--admin-port", admin)
         self.assertEqual(code, 0, output)
         self.assertIn(f"zebu serve '{folder}/zoo.cfg'", output)
 
-        code, output = zebu("status", f"127.0.0.1:{client}")
+        code, output = zebu_result("status", f"127.0.0.1:{client}")
         self.assertEqual(code, 1)
         self.assertIn("down: connection refused; is the server running?", output)
 
         self.serve(folder)
-        wait_for("the server has the role standalone", lambda: zebu("status", f"127.0.0.1:{client}")[0] == 0)
+        wait_for("the server has the role standalone", lambda: zebu_result("status", f"127.0.0.1:{client}")[0] == 0)
         self.assertNotIn("WARN", (folder / "zebu.log").read_text())
 
     def test_a_server_continues_when_nobody_reads_its_log(self):
         """As after `zebu serve zoo.cfg 2>&1 | head`."""
         client, admin = free_ports(2)
         folder = self.folder / "unread"
-        self.assertEqual(zebu("init", folder, "--client-port", client, "--admin-port", admin)[0], 0)
+        self.assertEqual(zebu_result("init", folder, "--client-port", client, "--admin-port", admin)[0], 0)
         command = [os.environ["ZEBU"], "serve", folder / "zoo.cfg", "--log", "debug"]
         server = subprocess.Popen(command, stderr=subprocess.PIPE)
         self.addCleanup(server.wait, PATIENCE)
         self.addCleanup(server.terminate)
         server.stderr.readline()
         server.stderr.close()
-        wait_for("the server serves clients", lambda: zebu("status", f"127.0.0.1:{client}")[0] == 0)
-        self.assertEqual(zebu("cli", "-s", f"127.0.0.1:{client}", "create", "/a", "1")[0], 0)
+        wait_for("the server serves clients", lambda: zebu_result("status", f"127.0.0.1:{client}")[0] == 0)
+        self.assertEqual(zebu_result("cli", "-s", f"127.0.0.1:{client}", "create", "/a", "1")[0], 0)
         self.assertIsNone(server.poll())
 
     def test_a_new_ensemble_is_healthy_until_a_server_stops(self):
@@ -71,20 +65,20 @@ class StartTest(unittest.TestCase):
         for n in range(3):
             folder = self.folder / str(n + 1)
             own = ["--id", n + 1, "--client-port", ports[6 + n], "--admin-port", ports[9 + n]]
-            code, output = zebu("init", folder, "--servers", members, *own)
+            code, output = zebu_result("init", folder, "--servers", members, *own)
             self.assertEqual(code, 0, output)
             servers.append(self.serve(folder))
 
         status = ["status", ",".join(clients), "--json"]
-        wait_for("all servers respond and one leads", lambda: zebu(*status)[0] == 0)
-        report = json.loads(zebu(*status)[1])
+        wait_for("all servers respond and one leads", lambda: zebu_result(*status)[0] == 0)
+        report = json.loads(zebu_result(*status)[1])
         self.assertEqual(sorted(server["role"] for server in report["servers"]), ["follower", "follower", "leader"])
         self.assertEqual([server["sessions"] for server in report["servers"]], [0, 0, 0])
 
         down = clients.index(next(s["server"] for s in report["servers"] if s["role"] == "follower"))
         servers[down].terminate()
         servers[down].wait(PATIENCE)
-        code, output = zebu(*status)
+        code, output = zebu_result(*status)
         report = json.loads(output)
         self.assertEqual((code, report["healthy"]), (1, False))
         self.assertIn("connection refused", report["servers"][down]["error"])
