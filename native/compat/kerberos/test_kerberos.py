@@ -120,13 +120,13 @@ class KerberosTest(EnsembleTest):
                     anonymous.create("/his", acl=[make_acl("sasl", "bob", all=True)])
                     self.assertEqual(self.client("alice/host", "/hers", "/his"), [name, "allowed", "denied"])
 
-    def test_superuser(self):
+    def test_the_superuser_passes_the_acl_of_another_user(self):
         for kind in KINDS:
             self.start(kind, NO_REALM | {"zookeeper.superUser": "bob"})
             self.ensemble.client().create("/hers", acl=[make_acl("sasl", "alice", all=True)])
             self.assertEqual(self.client("bob", "/hers"), ["bob", "allowed"], kind)
 
-    def test_required_sasl(self):
+    def test_required_sasl_refuses_clients_without_a_login(self):
         for kind in KINDS:
             self.start(kind, REQUIRED | MAY_FAIL)
             self.assertEqual(self.client("alice/host", "/"), [ALICE, "allowed"], kind)

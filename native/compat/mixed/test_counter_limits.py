@@ -29,11 +29,11 @@ class CounterLimits(MixedTest):
         self.same_trees()
         return versions
 
-    def test_with_zebu_as_the_leader(self):
+    def test_the_trees_agree_if_zebu_leads(self):
         self.assertEqual(self.pass_the_limits("zebu", "apache"), [-LIMIT - 1, 0])
         self.assertEqual(self.wrong_digests(*self.ensemble.servers.values()), {})
 
-    def test_with_apache_as_the_leader(self):
+    def test_the_trees_agree_if_apache_leads(self):
         self.assertEqual(self.pass_the_limits("apache", "zebu")[0], -LIMIT - 1)
 
     def test_zebu_continues_a_log_that_apache_wrote_past_32_bits(self):

@@ -28,8 +28,8 @@ class ObserverMaster(MixedTest):
         self.same_trees()
         self.assertGreaterEqual(len(ensemble.log_lines("observerMasterPort: forwarding")), 2)
 
-    def test_with_an_apache_leader(self):
+    def test_the_observer_reaches_an_apache_leader(self):
         self.observes("apache")
 
-    def test_with_a_zebu_leader(self):
+    def test_the_observer_reaches_a_zebu_leader(self):
         self.observes("zebu")

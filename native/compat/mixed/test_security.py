@@ -108,7 +108,7 @@ class Security(MixedTest):
                 self.all_serve()
         self.nothing_is_lost(load, "TLS and SASL on and off")
 
-    def test_tls_1_3_with_either_leader(self):
+    def test_tls_1_3_works_with_either_leader(self):
         # The default cipher suites of Apache 3.8 are all for TLS 1.2.
         version = {"ssl.quorum.protocol": "TLSv1.3", "ssl.quorum.ciphersuites": "TLS_AES_128_GCM_SHA256"}
         for kinds in (["zebu", "apache", "apache"], ["apache", "zebu", "zebu"]):

@@ -9,7 +9,7 @@ from kazoo.security import CREATOR_ALL_ACL, OPEN_ACL_UNSAFE
 
 
 class Sizes(MixedTest):
-    def test_the_largest_transaction(self):
+    def test_apache_takes_the_largest_transaction_that_zebu_accepts(self):
         ensemble = self.led_by_the_last("apache", "zebu", "zebu", **{"jute.maxbuffer.extrasize": 1024})
         leader = ensemble.leader()
         # The leader puts the user into the ACL, so the transaction is larger than the request.

@@ -27,12 +27,12 @@ def run(command, folder):
     return done.stdout
 
 
-def test_pytest(tmp_path):
+def test_the_example_for_pytest_passes(tmp_path):
     write_examples("python", tmp_path, ["conftest.py", "test_failover.py"])
     assert "1 passed" in run([sys.executable, "-m", "pytest"], tmp_path)
 
 
-def test_junit(tmp_path):
+def test_the_example_for_junit_passes(tmp_path):
     sources, class_path = ["ZebuExtension.java", "MajorityTest.java"], os.environ["JUNIT_CLASS_PATH"]
     write_examples("java", tmp_path, sources)
     # One of Debian's jars contains sources, which javac would compile into that jar.

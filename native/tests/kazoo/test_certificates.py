@@ -80,7 +80,7 @@ class Certificates(Secured):
         replace(one.folder / "key.pem", self.authority.store("x", hosts=["other.example"]))
         logged(one, "no longer names 127.0.0.1")
 
-    def test_cipher_suites_for_another_type_of_key(self):
+    def test_cipher_suites_for_another_type_of_key_are_reported(self):
         one, _ = self.prepare(TLS | {"ssl.quorum.ciphersuites": "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"})
         self.check(one, "enable a cipher suite")
 
@@ -93,7 +93,7 @@ class Certificates(Secured):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("key usage clientAuth", done.stderr)
 
-    def test_pem_as_people_make_it(self):
+    def test_pem_is_read_as_people_make_it(self):
         crl = {"ssl.quorum.crl.location": lambda server: server.folder / "crl.pem"}
         one, _ = self.prepare(TLS | crl | {"ssl.quorum.keyStore.password": "secret"})
         ca, other = self.authority.path.read_bytes(), self.foreign.path.read_bytes()

@@ -31,7 +31,7 @@ class ClientText(BackupTest):
         self.assertEqual([code for code in [*CODES, "\nforged"] if code in output], [])
         self.assertLess(max(map(len, output.splitlines())), longest)
 
-    def test_dumps_and_the_audit_log(self):
+    def test_it_is_harmless_in_dumps_and_the_audit_log(self):
         before, _ = self.backup(self.server, "before")
         acl = [make_acl("world", "anyone", all=True), make_acl("digest", f"{TEXT}{LONG}:hash", all=True)]
         self.client.add_auth("digest", f"{TEXT}{LONG}:password")
@@ -52,7 +52,7 @@ class ClientText(BackupTest):
         self.assert_harmless(complete, longest=2 * len(LONG))
         self.assertIn(TEXT, [json.loads(line).get("data") for line in complete.splitlines()])
 
-    def test_watches_and_the_log(self):
+    def test_it_is_harmless_in_watches_and_the_log(self):
         raw = RawClient(self.server.client_port, timeout_ms=30_000)
         self.addCleanup(raw.close)
         raw.request(1, EXISTS, string(f"/{TEXT}{LONG}") + b"\1")

@@ -75,7 +75,7 @@ class OneContainer(ContainerTest):
         shell(line("cp", "-a", home / "version-2", data))
         self.expect_refusal("set ZOO_DATA_DIR")
 
-    def test_volumes_of_the_official_image(self):
+    def test_volumes_of_the_official_image_keep_their_data(self):
         data, log = self.server.mount("/data"), self.server.mount("/datalog")
         shell(line("chown", "1000:1000", data, log))
         self.expect_refusal("--user 1000")

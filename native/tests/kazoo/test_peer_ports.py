@@ -72,7 +72,7 @@ class PeerPorts(OwnEnsembleTest):
                 server.wait_for_log(f"change server.{server.id} with reconfig")
         self.check_an_election()
 
-    def test_the_host_changes(self):
+    def test_the_ports_move_to_another_host(self):
         ports = {server: (server.quorum_port, server.election_port) for server in self.servers}
         self.move(ports, host="localhost")
         self.move(ports, host="127.0.0.2")

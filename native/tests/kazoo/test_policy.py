@@ -78,7 +78,7 @@ class Policy(EnsembleTest):
     def protect(self):
         self.assertTrue(self.cli(OWNER, "create", "/private", SECRET.decode(), "auth::cdrwa"))
 
-    def test_each_cell_of_the_documented_table(self):
+    def test_each_cell_of_the_documented_table_holds(self):
         page = (pathlib.Path(__file__).parents[3] / "docs/security.md").read_text()
         rows = re.findall(r"^\| ([^|]+) ((?:\| (?:yes|no) )+)\|$", page, re.MULTILINE)
         table = {name: cells.replace("|", "").split() for name, cells in rows}

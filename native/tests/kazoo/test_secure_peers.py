@@ -65,7 +65,7 @@ class Secured(EnsembleTest):
 
 
 class Running(Secured):
-    def test_large_writes_a_snapshot_and_a_new_leader(self):
+    def test_large_writes_survive_a_snapshot_and_a_new_leader(self):
         self.prepare(BOTH | {"commitLogCount": 1, "snapshotSizeFactor": -1}, size=3)
         leader = self.ensemble.start().leader()
         late = self.ensemble.followers()[0]
@@ -95,13 +95,13 @@ class Running(Secured):
         self.replicates()
         logged(one, f"not supported: {CBC}")
 
-    def test_self_signed_certificates_in_the_trust_store(self):
+    def test_self_signed_certificates_in_the_trust_store_are_accepted(self):
         for server, own in zip(self.prepare(TLS), (self.authority, self.foreign), strict=True):
             replace(server.folder / "key.pem", own.own_store())
             replace(server.folder / "trust.pem", self.authority.path.read_bytes() + self.foreign.path.read_bytes())
         self.replicates()
 
-    def test_a_certificate_for_the_name_of_an_address(self):
+    def test_a_certificate_for_the_name_of_an_address_is_accepted(self):
         for server in self.prepare(TLS):
             replace(server.folder / "key.pem", self.authority.store("x", hosts=[socket.gethostbyaddr("127.0.0.1")[0]]))
         self.replicates()
@@ -111,7 +111,7 @@ class Running(Secured):
             replace(server.folder / "key.pem", self.authority.store("x", hosts=["other.invalid"]))
         self.replicates()
 
-    def test_stores_made_by_keytool(self):
+    def test_stores_made_by_keytool_are_read(self):
         def stores(key, password, trust):
             return TLS | {
                 "ssl.quorum.keyStore.location": STORES / key,
@@ -123,7 +123,7 @@ class Running(Secured):
         self.ensemble_of(stores("ec.jks", r"p\u00e4ssword", "trust.p12"), stores("rsa.p12", "password", "trust.jks"))
         self.replicates()
 
-    def test_renewal_without_a_restart(self):
+    def test_renewal_needs_no_restart(self):
         password = self.folder / "password"
         password.write_text("old")
         one, two = self.prepare(TLS | {"ssl.quorum.keyStore.passwordPath": password})
@@ -159,42 +159,42 @@ class Refused(Secured):
     def with_store(self, store, good_says, bad_says="peer refused our certificate", settings=TLS):
         self.both_log(settings, lambda bad: replace(bad.folder / "key.pem", store), good_says, bad_says)
 
-    def test_an_expired_certificate(self):
+    def test_an_expired_certificate_is_rejected(self):
         self.with_store(self.authority.store("x", days=-1), "certificate expired at", "our certificate as expired")
 
-    def test_a_foreign_certificate(self):
+    def test_a_foreign_certificate_is_rejected(self):
         self.with_store(self.foreign.store("x"), "not signed by an authority in the trust store")
 
-    def test_a_self_signed_certificate(self):
+    def test_an_unknown_self_signed_certificate_is_rejected(self):
         self.with_store(self.foreign.own_store(), "self-signed and not in the trust store")
 
-    def test_a_certificate_for_another_host(self):
+    def test_a_certificate_for_another_host_is_rejected(self):
         # The common name doesn't count if there are alternative names.
         store = self.authority.store("127.0.0.1", hosts=["other.invalid"])
         self.with_store(store, "issued for [other.invalid], not for [127.0.0.1")
         for key in ("hostnameVerification", "clientHostnameVerification"):
             logged(self.ensemble[2], f"ssl.quorum.{key}=false")
 
-    def test_a_revoked_certificate(self):
+    def test_a_revoked_certificate_is_rejected(self):
         store, crl = self.authority.store("x"), self.folder / "crl.pem"
         crl.write_bytes(self.authority.revocation_list(store))
         self.with_store(store, "peer's certificate is revoked", "as revoked", TLS | {"ssl.quorum.crl.location": crl})
 
-    def test_tls_on_one_server_only(self):
+    def test_both_servers_log_that_only_one_uses_tls(self):
         says = "sent plain text, but this server requires TLS", "uses TLS, but this server does not"
         self.both_log(TLS, self.ensemble_without, *says)
 
-    def test_sasl_on_one_server_only(self):
+    def test_both_servers_log_that_only_one_uses_sasl(self):
         self.both_log(SASL, self.ensemble_without, "did not authenticate", "uses SASL, but this server does not")
 
     def ensemble_without(self, server):
         self.ensemble.configure(server)
 
-    def test_a_wrong_password(self):
+    def test_both_servers_log_a_wrong_password(self):
         says = 'the password of "peer" is wrong', 'refused the user "peer"'
         self.both_log(BOTH, lambda bad: equip(bad, self.authority, "wrong"), *says)
 
-    def test_invalid_sasl_packets(self):
+    def test_invalid_sasl_packets_are_rejected(self):
         one, _ = self.prepare(SASL)
         self.ensemble.start()
         for packet, why in [
@@ -204,7 +204,7 @@ class Refused(Secured):
             self.assertEqual(response(one.quorum_port, None, MAGIC + packet), MAGIC + struct.pack(">ii", -1, 0))
             logged(one, why)
 
-    def test_a_silent_peer(self):
+    def test_the_handshake_with_a_silent_peer_times_out(self):
         one, two = self.prepare(BOTH | {"tickTime": 100, "initLimit": 2, "syncLimit": 2})
         with socket.create_server(("127.0.0.1", two.election_port)):
             one.start()
@@ -212,7 +212,7 @@ class Refused(Secured):
         for port in (one.quorum_port, one.election_port):
             self.assertEqual(response(port, None, b"\x16\x03"), b"")
 
-    def test_files_that_prevent_the_start(self):
+    def test_unusable_files_prevent_the_start(self):
         empty, unequal = self.folder / "empty", self.folder / "unequal"
         empty.touch()
         unequal.write_bytes(self.authority.path.read_bytes() + self.authority.issue("x")[1].read_bytes())
@@ -333,7 +333,7 @@ class OtherPorts(Secured, BackupTest):
         logged(server, "AdminServer: listening on https://")
         return server
 
-    def test_a_backup_and_a_restore_over_https(self):
+    def test_backup_and_restore_work_over_https(self):
         server = self.with_admin("forceHttps", "needClientAuth")
         self.assertEqual(self.statuses(server.admin_port, "/commands/ruok"), [None, None, 200])
         self.assertIsNone(self.status(server.admin_port, context(self.authority, self.foreign), "/commands/ruok"))
@@ -351,7 +351,7 @@ class OtherPorts(Secured, BackupTest):
         self.assertEqual(self.status(port, context(self.authority, None), "/commands/restore", file.read_bytes()), 200)
         self.assertEqual(self.ensemble.client().get("/kept")[0], data)
 
-    def test_http_and_https_on_the_admin_port(self):
+    def test_a_unified_admin_port_serves_http_and_https(self):
         server = self.with_admin("portUnification")
         self.assertEqual(self.statuses(server.admin_port, "/commands/ruok"), [200, 200, 200])
         self.assertIn("supported   admin.portUnification", self.zebu("migrate", "check", server.config))
@@ -360,7 +360,7 @@ class OtherPorts(Secured, BackupTest):
         self.zebu("migrate", "check", server.config, code=1)
         self.assertIn("key.pem", self.zebu("serve", server.config, code=2))
 
-    def test_metrics(self):
+    def test_metrics_are_served_only_by_the_configured_protocols(self):
         secure, plain = free_ports(2)
         for more, expected in [
             ({}, [None, None, 200]),
@@ -375,7 +375,7 @@ class OtherPorts(Secured, BackupTest):
         logged(server, "the peer sent plain text instead of TLS")
         logged(server, "the client uses TLS, but this port does not")
 
-    def test_renewal_and_revocation_on_the_client_port(self):
+    def test_renewal_and_revocation_apply_to_the_client_port(self):
         crl = self.folder / "crl.pem"
         crl.write_bytes(self.authority.revocation_list())
         settings = {"client.portUnification": "true", "client.certReload": "true", "ssl.crl.location": crl}

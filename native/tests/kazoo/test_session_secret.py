@@ -96,7 +96,7 @@ class SessionSecret(EnsembleTest):
             for private in [OLD.encode(), NEW.encode(), password, password.hex().encode()]:
                 self.assertEqual(written.count(private), 0)
 
-    def test_files_as_editors_save_them(self):
+    def test_files_are_read_as_editors_save_them(self):
         (server,) = self.servers(1)
         for encoding in ["utf-8-sig", "utf-16", "latin-1"]:
             self.configure(server, OLD).write_bytes(f"# März\r\n\r\n  {OLD}\t\r\n".encode(encoding))

@@ -65,7 +65,7 @@ class Folder(unittest.TestCase):
         self.assertIn("settings from java.env: -Dzookeeper.DigestAuthenticationProvider.superDigest=***", log)
         self.assertNotIn(SUPER, log)
 
-    def test_a_jaas_file_of_kafka_with_properties(self):
+    def test_properties_are_expanded_in_a_jaas_file_of_kafka(self):
         module = "org.apache.kafka.common.security.plain.PlainLoginModule required"
         server = "Server { " + module + ' user_a="${pw}\\62${zookeeper.more}" user_b="${user.name}"; };'
         (self.conf / "jaas").write_text(server + 'Unused { x required a="${unknown}"; };')
@@ -82,7 +82,7 @@ class Folder(unittest.TestCase):
             self.assertEqual(zebu_result(*login)[0] == 0, works)
         self.assertNotIn("hidden", self.server.log.read_text())
 
-    def test_free_ports_sha3_and_the_largest_buffer(self):
+    def test_free_ports_sha3_and_the_largest_buffer_are_supported(self):
         admin = ["admin.enableServer=true", "admin.serverAddress=127.0.0.1", "admin.serverPort=0"]
         self.configure("clientPort=0", "DigestAuthenticationProvider.digestAlg=SHA3-256", *admin)
         self.serve(self.conf, "-Djute.maxbuffer=0x7fffffff")
