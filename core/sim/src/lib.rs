@@ -30,3 +30,6 @@ pub mod shrink;
 #[cfg(feature = "simulator")]
 pub mod sim;
 pub mod stream;
+#[cfg(feature = "simulator")]
+#[doc(hidden)]
+pub use sim::typed;

@@ -14,7 +14,7 @@ mod fields;
 mod flights;
 mod format;
 #[doc(hidden)]
-pub mod label;
+pub mod message;
 pub mod origin;
 mod record;
 mod settings;

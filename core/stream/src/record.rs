@@ -2,7 +2,7 @@
 
 use crate::annex::Annex;
 use crate::client::{ClientId, ClientView};
-use crate::label::{self, Described};
+use crate::message::{Message, MessageKind};
 use crate::origin::Origin;
 use crate::settings::Settings;
 use alloc::boxed::Box;
@@ -224,16 +224,34 @@ pub struct ServerMessage {
 impl ServerMessage {
     /// Describes a packet of a quorum connection.
     pub fn of_packet(peer: ServerId, packet: &PeerMsg) -> ServerMessage {
-        ServerMessage::new(peer, label::packet(packet))
+        ServerMessage::new(peer, &Message::of_packet(packet))
     }
 
     /// Describes a notification.
     pub fn of_vote(peer: ServerId, notification: &Notification) -> ServerMessage {
-        ServerMessage::new(peer, label::vote(notification))
+        ServerMessage::new(peer, &Message::of_vote(notification))
     }
 
-    fn new(peer: ServerId, Described { kind, label, epoch, reply, heartbeat }: Described) -> ServerMessage {
-        ServerMessage { peer, kind, label, epoch, reply, heartbeat }
+    fn new(peer: ServerId, message: &Message) -> ServerMessage {
+        ServerMessage {
+            peer,
+            kind: message.kind.name().into(),
+            label: message.subject.label(),
+            epoch: message.epoch,
+            reply: message.is_reply,
+            heartbeat: message.is_heartbeat,
+        }
+    }
+
+    #[doc(hidden)]
+    pub fn typed(&self) -> Message {
+        let message = Message::reported(self.typed_kind(), &self.label);
+        Message { epoch: self.epoch, is_reply: self.reply, is_heartbeat: self.heartbeat, ..message }
+    }
+
+    #[doc(hidden)]
+    pub fn typed_kind(&self) -> MessageKind {
+        MessageKind::named(&self.kind)
     }
 
     /// Whether the other one, as seen from the other end, may be the same message.
@@ -243,7 +261,7 @@ impl ServerMessage {
 
     /// Whether a server sends equal messages again and again.
     pub fn repeats(&self) -> bool {
-        self.heartbeat || self.kind == "VOTE"
+        self.heartbeat || self.typed_kind() == MessageKind::Vote
     }
 }
 

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::fault::{Fault, MessageAct};
-use zebu_core::sim::view::{Flight, Place};
+use zebu_core::typed::view::{Flight, Place};
 
 type Holds = fn(&State) -> bool;
 
@@ -115,7 +115,8 @@ fn the_captions_of_a_lesson_stay_with_their_events() {
 #[test]
 fn the_commands_and_bookmarks_of_a_link_stay_with_their_events() {
     fn proposal(state: &State) -> Option<&Flight> {
-        let is_meant = |flight: &&Flight| flight.label.contains("/x") && flight.to == Place::Server(ServerId(1));
+        let is_meant =
+            |flight: &&Flight| flight.message.subject.path() == Some("/x") && flight.to == Place::Server(ServerId(1));
         state.view.flights.iter().find(is_meant)
     }
     let mut state = connected(|state| state.act(Action::Time(TimeAction::Mark)));

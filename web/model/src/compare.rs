@@ -8,8 +8,9 @@ use crate::lessons::scenarios;
 use zebu_core::compare::{RequestOutcome, SAME_CRASH, WriteCost};
 use zebu_core::sim::command::ClientId;
 use zebu_core::sim::spec::Protocol;
-use zebu_core::sim::trace::TraceEvent;
 use zebu_core::time::Instant;
+use zebu_core::typed::message::ClientResponse;
+use zebu_core::typed::trace::TraceEvent;
 
 /// Simulated microseconds in a second of playback time, while messages fly and while nothing but heartbeats does.
 const PACE: (f64, f64) = (14_000.0, 900_000.0);
@@ -44,6 +45,8 @@ pub struct RunStatus {
     pub crashed: Option<Instant>,
     /// When the second client got its answer.
     pub answered: Option<Instant>,
+    /// The value in that answer, with Paxos. It may be another client's.
+    pub chosen: Option<String>,
 }
 
 impl Pane {
@@ -81,8 +84,16 @@ impl Pane {
         let past = |e: &&Entry| e.event <= now;
         let crashed = self.told().filter(past).find(|e| matches!(*e.what, TraceEvent::Stopped { .. })).map(|e| e.at);
         let answer = |e: &&Entry| matches!(&*e.what, TraceEvent::Answered { client, .. } if *client == SECOND);
+        let view = self.timeline.world().view();
+        let client = view.clients.iter().find(|client| client.id == SECOND);
+        let chosen = match client.and_then(|client| client.transcript.last()?.response()) {
+            Some(ClientResponse::Chosen(value)) => Some(value.clone()),
+            _ => None,
+        };
+
         RunStatus {
-            outcome: RequestOutcome::of(&self.timeline.world().view(), SECOND, PATH),
+            outcome: RequestOutcome::of(&view.into(), SECOND, PATH),
+            chosen,
             crashed,
             answered: self.told().filter(past).find(answer).map(|e| e.at),
         }

@@ -3,16 +3,17 @@
 use zebu_core::compare::AnyWorld;
 use zebu_core::config::Ensemble;
 use zebu_core::id::ServerId;
-use zebu_core::sim::fault::{ActiveFaults, Upcoming};
-use zebu_core::sim::label::Labels;
+use zebu_core::sim::fault::ActiveFaults;
 use zebu_core::sim::load::Obstacle;
-use zebu_core::sim::trace::TraceRecord;
-use zebu_core::sim::view::data::WatchDetails;
-use zebu_core::sim::view::{Flight, WorldView};
 use zebu_core::sim::{self, WorldSpec};
 use zebu_core::stream::Mirror;
 use zebu_core::time::Instant;
 use zebu_core::tree::Tree;
+use zebu_core::typed::trace::TraceRecord;
+use zebu_core::typed::view::TransactionCache;
+use zebu_core::typed::view::Upcoming;
+use zebu_core::typed::view::data::WatchDetails;
+use zebu_core::typed::view::{Flight, WorldView};
 
 /// An ensemble at one moment. The methods are described at [`AnyWorld`].
 pub trait World {
@@ -21,7 +22,7 @@ pub trait World {
     fn next_event_time(&self) -> Option<Instant>;
     fn observable_digest(&self) -> u64;
     fn leader(&self) -> Option<ServerId>;
-    fn view_with(&self, flights: Vec<Flight>, labels: &mut Labels) -> WorldView;
+    fn view_with(&self, flights: Vec<Flight>, cache: &mut TransactionCache) -> WorldView;
     fn flights_from(&self, known: Vec<Flight>) -> Vec<Flight>;
     /// The znodes of a server, while it runs.
     fn tree(&self, server: ServerId) -> Option<&Tree>;
@@ -49,7 +50,7 @@ pub trait World {
         self.flights_from(Vec::new())
     }
     fn view(&self) -> WorldView {
-        self.view_with(self.flights(), &mut Labels::default())
+        self.view_with(self.flights(), &mut TransactionCache::default())
     }
     fn violated(&self) -> Option<(&'static str, &str)> {
         None
@@ -104,11 +105,11 @@ impl World for AnyWorld {
     fn leader(&self) -> Option<ServerId> {
         self.leader()
     }
-    fn view_with(&self, flights: Vec<Flight>, labels: &mut Labels) -> WorldView {
-        self.view_with(flights, labels)
+    fn view_with(&self, flights: Vec<Flight>, cache: &mut TransactionCache) -> WorldView {
+        self.typed_view(flights, cache)
     }
     fn flights_from(&self, known: Vec<Flight>) -> Vec<Flight> {
-        self.flights_from(known)
+        self.typed_flights(&known)
     }
     fn tree(&self, server: ServerId) -> Option<&Tree> {
         self.zookeeper()?.tree(server)
@@ -123,7 +124,7 @@ impl World for AnyWorld {
         self.violated()
     }
     fn upcoming(&self, most: usize) -> Vec<Upcoming> {
-        self.upcoming(most)
+        self.typed_upcoming(most)
     }
     fn active_faults(&self) -> ActiveFaults {
         self.active_faults()

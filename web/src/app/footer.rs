@@ -13,7 +13,7 @@ use crate::widgets::playback::{Controls, play_button};
 use crate::widgets::{Button, chart, icons};
 use yew::prelude::*;
 use zebu_core::sim::command::Command;
-use zebu_core::sim::view::DisplayState;
+use zebu_core::typed::view::DisplayState;
 use zebu_lab_model::action::view_options::ViewAction;
 use zebu_lab_model::action::{Action, Dialog, Panel, View};
 use zebu_lab_model::charts;

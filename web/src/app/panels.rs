@@ -19,7 +19,7 @@ use yew::prelude::*;
 use zebu_core::config::MemberKind;
 use zebu_core::id::{ServerId, SessionId};
 use zebu_core::sim::check::Rule;
-use zebu_core::sim::trace::TraceEvent;
+use zebu_core::typed::trace::TraceEvent;
 use zebu_lab_model::action::{Action, Panel};
 use zebu_lab_model::forms::inspector::{Inspected, Totals};
 use zebu_lab_model::history::event_index::Entry;
@@ -162,7 +162,7 @@ impl App {
         let epoch =
             view.servers.iter().filter(|server| server.serving).map(|server| server.epoch).max().unwrap_or_default();
         let next = next_event::text(t, view).unwrap_or_else(|| t.t(Key::PlayNothing));
-        let due = view.next.as_ref().map(|next| t.duration(next.at.0.saturating_sub(view.at.0)));
+        let due = view.next.as_ref().map(|next| t.duration(next.event.at.0.saturating_sub(view.at.0)));
 
         html! {
             <div class="panel-form">
@@ -192,12 +192,12 @@ impl App {
     }
 
     /// Messages that are listed: none during playback, since nobody could press one.
-    fn messages(&self) -> Vec<zebu_core::sim::view::Flight> {
+    fn messages(&self) -> Vec<zebu_core::typed::view::Flight> {
         let s = &self.state;
         if s.player().is_playing() {
             return Vec::new();
         }
-        s.view.flights.iter().filter(|f| !f.heartbeat).cloned().collect()
+        s.view.flights.iter().filter(|f| !f.message.is_heartbeat).cloned().collect()
     }
 
     /// The part of the event list around this moment.

@@ -13,11 +13,12 @@ use crate::widgets::picture::{Picture, with_messages};
 use std::rc::Rc;
 use web_sys::Element;
 use yew::prelude::*;
-use zebu_core::sim::view::Place;
+use zebu_core::typed::view::Place;
 use zebu_lab_model::action::{Action, Target, View};
 use zebu_lab_model::drawing::{Drawing, point};
 use zebu_lab_model::geometry::Point;
 use zebu_lab_model::live::knowledge;
+use zebu_lab_model::pictures::labelled::Labelled;
 use zebu_lab_model::pictures::legend::Legend as LegendModel;
 use zebu_lab_model::pictures::servers::layout::LayoutCache;
 use zebu_lab_model::pictures::servers::{Marks, Stage as StageModel, home, seat, subject};
@@ -87,7 +88,7 @@ impl App {
         let flights = self.state.in_flight();
         let messages = match view_options.view {
             View::Seat => seat::messages(flights, view, texts),
-            _ => zebu_lab_model::texts::responses::messages(texts, flights),
+            _ => Labelled::all(texts, flights, self.stage.shows_zxids),
         };
         self.painter.update(&messages, now, &self.stage, jumped);
     }
@@ -178,6 +179,7 @@ impl App {
         };
         let window = (s.size.1, text);
         Diagram::new(
+            &self.state.texts,
             &knowledge::detailed(s.mirror(), &s.view),
             history.flow(),
             history.entries(),

@@ -3,9 +3,9 @@
 use web_sys::{Document, Element};
 use yew::NodeRef;
 use zebu_core::collections::BTreeMap;
-use zebu_core::sim::view::Flight;
 use zebu_core::time::Instant;
 use zebu_lab_model::history::messages::Side;
+use zebu_lab_model::pictures::labelled::Labelled;
 use zebu_lab_model::pictures::packets::message_path::pill;
 use zebu_lab_model::pictures::packets::{Change, DOT, Dots, Layer, Look, Motion, Shown, Sprite};
 use zebu_lab_model::pictures::servers::Stage;
@@ -55,7 +55,7 @@ impl Painter {
     }
 
     /// Takes over what is under way at `now`.
-    pub fn update(&mut self, flights: &[Flight], now: Instant, stage: &Stage, jumped: bool) {
+    pub fn update(&mut self, flights: &[Labelled], now: Instant, stage: &Stage, jumped: bool) {
         let was_crowd = self.layer.is_crowd();
         let changes = self.layer.update(flights, now, stage, jumped);
         if self.layer.is_crowd() {

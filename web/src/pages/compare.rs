@@ -19,12 +19,13 @@ use zebu_core::time::Instant;
 use zebu_lab_model::action::view_options::{ViewAction, ViewOptions};
 use zebu_lab_model::action::{Action, Dialog, Highlight};
 use zebu_lab_model::compare::{Comparison, Pane, RunStatus};
+use zebu_lab_model::pictures::labelled::Labelled;
 use zebu_lab_model::pictures::packets::Motion;
 use zebu_lab_model::pictures::servers::layout::LayoutCache;
 use zebu_lab_model::pictures::servers::{Marks, Stage as StageModel};
 use zebu_lab_model::pictures::{CLASS_TYPE, SMALL_TYPE, Scene};
 use zebu_lab_model::route::Route;
-use zebu_lab_model::texts::{Key, Lang, Texts, capital, captions, protocols, responses};
+use zebu_lab_model::texts::{Key, Lang, Texts, capital, captions, protocols};
 
 /// The usual size of a pane's stage, and its smallest type, in the stage's own units.
 const SIZE: (f64, f64) = (590.0, 340.0);
@@ -286,7 +287,12 @@ impl ComparePage {
         self.stages = panes.map(|((pane, texts), cache)| stage(pane, texts, size, cache)).collect();
         for ((pane, stage), painter) in self.side.panes().iter().zip(&self.stages).zip(&mut self.painters) {
             let world = pane.timeline().world();
-            painter.update(&responses::messages(&self.texts, &world.flights()), world.now(), stage, jumped);
+            painter.update(
+                &Labelled::all(&self.texts, &world.flights(), stage.shows_zxids),
+                world.now(),
+                stage,
+                jumped,
+            );
         }
     }
 
@@ -409,13 +415,12 @@ fn holders(t: &Texts, value: Option<&str>, servers: &[ServerId]) -> String {
 }
 
 fn row(t: &Texts, pane: &Pane, status: &RunStatus) -> Html {
-    let RunStatus { outcome, crashed, answered } = status;
+    let RunStatus { outcome, crashed, answered, chosen } = status;
     let after = |at: Instant| crashed.map(|c| t.duration(at.0.saturating_sub(c.0)));
     let refused = outcome.answer.as_ref().is_some_and(|(_, failed)| *failed);
     let answer = match (&outcome.answer, answered.and_then(after)) {
-        (Some((text, _)), Some(time)) => {
-            // Paxos answers with the value that was chosen, which may be another client's.
-            let chosen = text.strip_prefix("chosen: ");
+        (Some(_), Some(time)) => {
+            let chosen = chosen.as_deref();
             let key = if refused {
                 Key::CompareAnsweredNo
             } else {

@@ -1,6 +1,7 @@
 //! Typed requests, and the text form of requests, responses and events.
 
 use crate::client::access;
+use crate::client::operation::Operation;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -334,33 +335,7 @@ fn parse_words(words: &[Word]) -> Result<Request, CommandLineError> {
 
 /// The name of a request as typed.
 pub fn name(request: &Request) -> &'static str {
-    match request {
-        Request::Create { .. } | Request::CreateTtl { .. } => "create",
-        Request::Delete { .. } => "delete",
-        Request::Exists { .. } => "stat",
-        Request::GetData { .. } => "get",
-        Request::SetData { .. } => "set",
-        Request::GetAcl { .. } => "getAcl",
-        Request::SetAcl { .. } => "setAcl",
-        Request::GetChildren { .. } | Request::GetChildren2 { .. } => "ls",
-        Request::Sync { .. } => "sync",
-        Request::Ping => "ping",
-        Request::Check { .. } => "check",
-        Request::Multi { .. } => "multi",
-        Request::Auth { .. } => "addauth",
-        Request::SetWatches { .. } => "setWatches",
-        Request::Sasl { .. } => "sasl",
-        Request::Reconfig { .. } => "reconfig",
-        Request::CheckWatches { .. } => "checkWatches",
-        Request::RemoveWatches { .. } => "removewatches",
-        Request::MultiRead { .. } => "multiRead",
-        Request::GetEphemerals { .. } => "getEphemerals",
-        Request::GetAllChildrenNumber { .. } => "getAllChildrenNumber",
-        Request::SetWatches2(_) => "setWatches",
-        Request::AddWatch { .. } => "addWatch",
-        Request::WhoAmI => "whoami",
-        Request::CloseSession => "close",
-    }
+    Operation::of(request).name()
 }
 
 /// A short label of a request: `/x=A`, `/x`, `-e /x`.

@@ -7,6 +7,8 @@ mod chroot;
 pub mod command_line;
 mod connector;
 mod hosts;
+#[doc(hidden)]
+pub mod operation;
 pub mod quota;
 mod renamed;
 mod sasl;

@@ -3,9 +3,10 @@
 use crate::compare;
 use crate::sim::command::Command;
 use crate::sim::fault::{ActiveFaults, Upcoming};
-use crate::sim::label::Labels;
 use crate::sim::timed_fault::{FaultChange, FaultCommand, TimedFaultError};
 use crate::sim::trace::TraceRecord;
+use crate::sim::typed;
+use crate::sim::typed::view::TransactionCache;
 use crate::sim::view::{Flight, WorldView};
 use crate::sim::{self, CommandError, Stepped, WorldSpec};
 use alloc::boxed::Box;
@@ -32,6 +33,35 @@ macro_rules! either {
             AnyWorld::Compared($world) => $call,
         }
     };
+}
+
+#[doc(hidden)]
+impl AnyWorld {
+    pub fn typed_trace(&mut self) -> Vec<typed::trace::TraceRecord> {
+        either!(self, w => w.typed_trace())
+    }
+
+    pub fn typed_view(
+        &self,
+        flights: Vec<typed::view::Flight>,
+        cache: &mut TransactionCache,
+    ) -> typed::view::WorldView {
+        match self {
+            AnyWorld::ZooKeeper(world) => world.typed_view(flights, cache),
+            AnyWorld::Compared(world) => world.typed_view(flights),
+        }
+    }
+
+    pub fn typed_flights(&self, known: &[typed::view::Flight]) -> Vec<typed::view::Flight> {
+        match self {
+            AnyWorld::ZooKeeper(world) => world.typed_flights(known),
+            AnyWorld::Compared(world) => world.typed_flights(),
+        }
+    }
+
+    pub fn typed_upcoming(&self, most: usize) -> Vec<typed::view::Upcoming> {
+        either!(self, w => w.typed_upcoming(most))
+    }
 }
 
 impl AnyWorld {
@@ -165,21 +195,17 @@ impl AnyWorld {
         either!(self, w => w.view())
     }
 
-    /// The view at this moment, with `flights` that are known already; `labels` caches labels between calls.
-    pub fn view_with(&self, flights: Vec<Flight>, labels: &mut Labels) -> WorldView {
+    /// The view at this moment, with `flights` that are known already; `cache` is kept between calls.
+    pub fn view_with(&self, flights: Vec<Flight>, cache: &mut TransactionCache) -> WorldView {
         match self {
-            AnyWorld::ZooKeeper(world) => world.view_with(flights, labels),
+            AnyWorld::ZooKeeper(world) => world.view_with(flights, cache),
             AnyWorld::Compared(world) => world.view_with(flights),
         }
     }
 
-    /// Like [`AnyWorld::flights`], but reuses the labels of `known`, which were in flight earlier in the same run.
-    pub fn flights_from(&self, known: Vec<Flight>) -> Vec<Flight> {
-        match self {
-            AnyWorld::ZooKeeper(world) => world.flights_from(known),
-            // It has few messages, which keep their labels.
-            AnyWorld::Compared(world) => world.flights(),
-        }
+    /// The same as [`AnyWorld::flights`].
+    pub fn flights_from(&self, _known: Vec<Flight>) -> Vec<Flight> {
+        self.flights()
     }
 
     /// The messages in flight, in order of sending.

@@ -6,13 +6,14 @@ use crate::compare::world::{Actor, Path};
 use crate::sim::CommandError;
 use crate::sim::command::{ClientId, Command};
 use crate::sim::fault::{Fault, MessageAct};
-use crate::sim::trace::{LossReason, TraceEvent};
+use crate::sim::typed::trace::{LossReason, TraceEvent};
 use crate::sim::view::Place;
 use alloc::vec::Vec;
 use zebu_client::client::command_line;
 use zebu_protocol::collections::BTreeMap;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::wire::client::Request;
+use zebu_stream::message::ClientRequest;
 
 impl World {
     /// Carries out a command, between two events.
@@ -54,7 +55,7 @@ impl World {
                 if let (Some(actor), Some(via)) = (self.clients.get_mut(client), via) {
                     actor.home = *via;
                 }
-                self.request(*client, line.trim().into(), write_of(line)?);
+                self.request(*client, ClientRequest::new(line.trim(), command_line::parse(line)?), write_of(line)?);
             }
             Command::Fault(Fault::Message { id, .. }) => {
                 self.lose_one(*id);

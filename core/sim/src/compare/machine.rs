@@ -2,25 +2,36 @@
 
 use crate::compare::messages::{ModelMessage, RequestId, Write};
 use crate::compare::raft_messages::Entry;
-use crate::sim::view::protocol::{Fact, ProtocolStep, RaftStep, Role, Stage, StepKind};
-use crate::sim::view::{DisplayState, LogCell};
+use crate::sim::typed::step::{ProtocolStep, StepId, StepValue};
+use crate::sim::typed::view::{LogCell, ProtocolFigures};
+use crate::sim::view::DisplayState;
+use crate::sim::view::protocol::{Fact, RaftStep, Role, Stage, StepKind};
 use alloc::format;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::fmt;
 use core::time::Duration;
 use serde::Serialize;
+use serde::ser::SerializeStruct;
 use zebu_protocol::collections::BTreeMap;
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::protocol_event::PhaseName;
 use zebu_protocol::rng::Rng;
+use zebu_stream::message::ClientResponse;
 
 /// A response to a client.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(super) struct Answer {
-    pub text: String,
-    pub failed: bool,
-    pub id: Option<Zxid>,
+#[derive(Clone, Debug)]
+pub(super) struct Answer(pub Arc<ClientResponse>);
+
+/// The digests in saved runs were made from these fields.
+impl Serialize for Answer {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut fields = serializer.serialize_struct("Answer", 3)?;
+        fields.serialize_field("text", &self.0.label())?;
+        fields.serialize_field("failed", &self.0.has_failed())?;
+        fields.serialize_field("id", &self.0.decided())?;
+        fields.end()
+    }
 }
 
 /// The purpose of a timer, and its transaction.
@@ -126,17 +137,16 @@ impl<'a> Output<'a> {
         self.stopped.push(timer);
     }
 
-    pub fn answer(&mut self, request_id: RequestId, text: String, failed: bool, id: Option<Zxid>) {
-        self.answers.push((request_id, Answer { text, failed, id }));
+    pub fn answer(&mut self, request_id: RequestId, response: ClientResponse) {
+        self.answers.push((request_id, Answer(Arc::new(response))));
     }
 
-    pub fn step(&mut self, kind: StepKind, id: impl fmt::Display, value: impl fmt::Display, by: &[ServerId]) {
-        let (id, value) = (format!("{id}"), format!("{value}"));
-        self.steps.push(ProtocolStep { kind, id, value, by: by.to_vec() });
+    pub fn step(&mut self, kind: StepKind, id: impl Into<StepId>, value: StepValue, by: &[ServerId]) {
+        self.steps.push(ProtocolStep { kind, raft: None, id: id.into(), value, by: by.to_vec() });
     }
 
-    pub fn raft(&mut self, step: RaftStep, about: impl fmt::Display, value: String, by: &[ServerId]) {
-        self.steps.push(ProtocolStep::of_raft(step, about, value, by.to_vec()));
+    pub fn raft(&mut self, step: RaftStep, id: impl Into<StepId>, value: StepValue, by: &[ServerId]) {
+        self.steps.push(ProtocolStep { kind: step.kind(), raft: Some(step), id: id.into(), value, by: by.to_vec() });
     }
 }
 
@@ -150,6 +160,7 @@ pub(super) struct MachineView {
     pub facts: Vec<(Fact, String)>,
     pub badge: Option<(Fact, String)>,
     pub beside: Option<(Fact, String)>,
+    pub figures: ProtocolFigures,
     pub crown: bool,
     pub phase: Option<PhaseName>,
     pub epoch: Epoch,

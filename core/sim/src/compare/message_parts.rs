@@ -1,15 +1,27 @@
 //! The types that the messages of all compared protocols share.
 
+use crate::sim::typed::step::StepValue;
 use alloc::string::String;
 use core::fmt;
 use serde::Serialize;
 use zebu_protocol::id::Epoch;
+use zebu_stream::message::{Subject, Transaction};
 
 /// A write that a client requests: a row and its value. For Paxos only the value counts.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(super) struct Write {
     pub path: String,
     pub data: String,
+}
+
+impl Write {
+    pub fn transaction(&self) -> Transaction {
+        Transaction::Write { path: self.path.clone(), value: Some(self.data.clone()) }
+    }
+
+    pub fn step_value(&self) -> StepValue {
+        StepValue::Write(self.transaction())
+    }
 }
 
 impl fmt::Display for Write {
@@ -22,17 +34,7 @@ impl fmt::Display for Write {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub(super) struct RequestId(pub u64);
 
-/// How the lab shows a message.
-pub(super) struct MessageLabel {
-    pub kind: &'static str,
-    pub label: String,
-    pub epoch: Option<Epoch>,
-    pub reply: bool,
-    pub heartbeat: bool,
-}
-
-impl MessageLabel {
-    pub fn new(kind: &'static str, label: String, reply: bool) -> MessageLabel {
-        MessageLabel { kind, label, epoch: None, reply, heartbeat: false }
-    }
+/// The subject of a message that has only an epoch or a term.
+pub(super) fn number(epoch: Epoch) -> Subject {
+    Subject::Number(epoch.0.unsigned_abs())
 }

@@ -1,12 +1,13 @@
 //! The messages of all compared protocols.
 
-pub(super) use crate::compare::message_parts::{MessageLabel, RequestId, Write};
+use crate::compare::message_parts::number;
+pub(super) use crate::compare::message_parts::{RequestId, Write};
 use crate::compare::raft_messages::RaftMsg;
-use alloc::format;
-use alloc::string::{String, ToString};
+use alloc::string::String;
 use alloc::vec::Vec;
 use serde::Serialize;
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
+use zebu_stream::message::{Message, MessageKind as Kind, Subject, Transaction};
 
 /// A message between servers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -19,13 +20,13 @@ pub(super) enum ModelMessage {
 }
 
 impl ModelMessage {
-    pub fn label(&self) -> MessageLabel {
+    pub fn describe(&self) -> Message {
         match self {
-            ModelMessage::TwoPhase(m) => m.label(),
-            ModelMessage::ThreePhase(m) => m.label(),
-            ModelMessage::Paxos(m) => m.label(),
-            ModelMessage::Zab(m) => m.label(),
-            ModelMessage::Raft(m) => m.label(),
+            ModelMessage::TwoPhase(m) => m.describe(),
+            ModelMessage::ThreePhase(m) => m.describe(),
+            ModelMessage::Paxos(m) => m.describe(),
+            ModelMessage::Zab(m) => m.describe(),
+            ModelMessage::Raft(m) => m.describe(),
         }
     }
 }
@@ -42,16 +43,16 @@ pub(super) enum TwoPhaseMsg {
 }
 
 impl TwoPhaseMsg {
-    pub fn label(&self) -> MessageLabel {
+    pub fn describe(&self) -> Message {
         match self {
-            TwoPhaseMsg::Prepare(id, write) => MessageLabel::new("PREPARE", format!("{id} {write}"), false),
-            TwoPhaseMsg::Vote(id, true) => MessageLabel::new("YES", id.to_string(), true),
-            TwoPhaseMsg::Vote(id, false) => MessageLabel::new("NO", id.to_string(), true),
-            TwoPhaseMsg::Decision(id, true) => MessageLabel::new("COMMIT", id.to_string(), false),
-            TwoPhaseMsg::Decision(id, false) => MessageLabel::new("ABORT", id.to_string(), false),
-            TwoPhaseMsg::Done(id) => MessageLabel::new("ACK", id.to_string(), true),
-            TwoPhaseMsg::Ask(id) => MessageLabel::new("DECISION?", id.to_string(), false),
-            TwoPhaseMsg::Uncertain(id) => MessageLabel::new("UNCERTAIN", id.to_string(), true),
+            TwoPhaseMsg::Prepare(id, write) => Message::new(Kind::Prepare, Subject::Entry(*id, write.transaction())),
+            TwoPhaseMsg::Vote(id, true) => Message::reply(Kind::Yes, Subject::Zxid(*id)),
+            TwoPhaseMsg::Vote(id, false) => Message::reply(Kind::No, Subject::Zxid(*id)),
+            TwoPhaseMsg::Decision(id, true) => Message::new(Kind::Commit, Subject::Zxid(*id)),
+            TwoPhaseMsg::Decision(id, false) => Message::new(Kind::Abort, Subject::Zxid(*id)),
+            TwoPhaseMsg::Done(id) => Message::reply(Kind::Ack, Subject::Zxid(*id)),
+            TwoPhaseMsg::Ask(id) => Message::new(Kind::AskDecision, Subject::Zxid(*id)),
+            TwoPhaseMsg::Uncertain(id) => Message::reply(Kind::Uncertain, Subject::Zxid(*id)),
         }
     }
 }
@@ -70,19 +71,19 @@ pub(super) enum ThreePhaseMsg {
 }
 
 impl ThreePhaseMsg {
-    pub fn label(&self) -> MessageLabel {
+    pub fn describe(&self) -> Message {
         match self {
-            ThreePhaseMsg::Prepare(id, write) => MessageLabel::new("PREPARE", format!("{id} {write}"), false),
-            ThreePhaseMsg::Vote(id, true) => MessageLabel::new("YES", id.to_string(), true),
-            ThreePhaseMsg::Vote(id, false) => MessageLabel::new("NO", id.to_string(), true),
-            ThreePhaseMsg::PreCommit(id) => MessageLabel::new("PRE-COMMIT", id.to_string(), false),
-            ThreePhaseMsg::PreCommitted(id) => MessageLabel::new("ACK", id.to_string(), true),
-            ThreePhaseMsg::Decision(id, true) => MessageLabel::new("COMMIT", id.to_string(), false),
-            ThreePhaseMsg::Decision(id, false) => MessageLabel::new("ABORT", id.to_string(), false),
-            ThreePhaseMsg::AskState(id) => MessageLabel::new("STATE?", id.to_string(), false),
-            ThreePhaseMsg::State(id, true) => MessageLabel::new("PRE-COMMITTED", id.to_string(), true),
-            ThreePhaseMsg::State(id, false) => MessageLabel::new("UNCERTAIN", id.to_string(), true),
-            ThreePhaseMsg::Ask(id) => MessageLabel::new("DECISION?", id.to_string(), false),
+            ThreePhaseMsg::Prepare(id, write) => Message::new(Kind::Prepare, Subject::Entry(*id, write.transaction())),
+            ThreePhaseMsg::Vote(id, true) => Message::reply(Kind::Yes, Subject::Zxid(*id)),
+            ThreePhaseMsg::Vote(id, false) => Message::reply(Kind::No, Subject::Zxid(*id)),
+            ThreePhaseMsg::PreCommit(id) => Message::new(Kind::PreCommit, Subject::Zxid(*id)),
+            ThreePhaseMsg::PreCommitted(id) => Message::reply(Kind::Ack, Subject::Zxid(*id)),
+            ThreePhaseMsg::Decision(id, true) => Message::new(Kind::Commit, Subject::Zxid(*id)),
+            ThreePhaseMsg::Decision(id, false) => Message::new(Kind::Abort, Subject::Zxid(*id)),
+            ThreePhaseMsg::AskState(id) => Message::new(Kind::AskState, Subject::Zxid(*id)),
+            ThreePhaseMsg::State(id, true) => Message::reply(Kind::PreCommitted, Subject::Zxid(*id)),
+            ThreePhaseMsg::State(id, false) => Message::reply(Kind::Uncertain, Subject::Zxid(*id)),
+            ThreePhaseMsg::Ask(id) => Message::new(Kind::AskDecision, Subject::Zxid(*id)),
         }
     }
 }
@@ -100,19 +101,29 @@ pub(super) enum PaxosMsg {
 }
 
 impl PaxosMsg {
-    pub fn label(&self) -> MessageLabel {
-        let (kind, label, number, reply) = match self {
-            PaxosMsg::Prepare(n) => ("PREPARE", n.to_string(), Some(n), false),
-            PaxosMsg::Promise(n, None) => ("PROMISE", n.to_string(), Some(n), true),
-            PaxosMsg::Promise(n, Some((k, v))) => ("PROMISE", format!("{n} ({k}, {v})"), Some(n), true),
-            PaxosMsg::Refuse(n, promised) => ("REFUSED", format!("{n} < {promised}"), Some(promised), true),
-            PaxosMsg::Accept(n, v) => ("ACCEPT", format!("{n} {v}"), Some(n), false),
-            PaxosMsg::Accepted(n) => ("ACCEPTED", n.to_string(), Some(n), true),
-            PaxosMsg::Chosen(v) => ("CHOSEN", v.clone(), None, false),
-            PaxosMsg::HandOver(v) => ("HAND OVER", v.clone(), None, false),
-        };
-        let epoch = number.map(|n| Epoch(i64::try_from(*n).unwrap_or(i64::MAX)));
-        MessageLabel { epoch, ..MessageLabel::new(kind, label, reply) }
+    pub fn describe(&self) -> Message {
+        let epoch = |number: u64| Epoch(i64::try_from(number).unwrap_or(i64::MAX));
+
+        match self.clone() {
+            PaxosMsg::Prepare(number) => Message::new(Kind::Prepare, Subject::Number(number)).in_epoch(epoch(number)),
+            PaxosMsg::Promise(number, None) => {
+                Message::reply(Kind::Promise, Subject::Number(number)).in_epoch(epoch(number))
+            }
+            PaxosMsg::Promise(number, Some((accepted, value))) => {
+                Message::reply(Kind::Promise, Subject::Promise { number, accepted, value }).in_epoch(epoch(number))
+            }
+            PaxosMsg::Refuse(number, promised) => {
+                Message::reply(Kind::Refused, Subject::Outbid { number, promised }).in_epoch(epoch(promised))
+            }
+            PaxosMsg::Accept(number, value) => {
+                Message::new(Kind::Accept, Subject::Proposal { number, value }).in_epoch(epoch(number))
+            }
+            PaxosMsg::Accepted(number) => {
+                Message::reply(Kind::Accepted, Subject::Number(number)).in_epoch(epoch(number))
+            }
+            PaxosMsg::Chosen(value) => Message::new(Kind::Chosen, Subject::Write(Transaction::Value(value))),
+            PaxosMsg::HandOver(value) => Message::new(Kind::HandOver, Subject::Write(Transaction::Value(value))),
+        }
     }
 }
 
@@ -145,21 +156,28 @@ pub(super) enum ZabMsg {
 }
 
 impl ZabMsg {
-    pub fn label(&self) -> MessageLabel {
-        let (kind, label, epoch, reply) = match self {
-            ZabMsg::Alive(_) => ("ALIVE", String::new(), None, false),
-            ZabMsg::CEpoch(e) => ("CEPOCH", e.to_string(), Some(*e), false),
-            ZabMsg::NewEpoch(e) => ("NEWEPOCH", e.to_string(), Some(*e), false),
-            ZabMsg::AckEpoch(e, _, _, h) => ("ACK-E", format!("{e} [… {}]", last_zxid(h)), Some(*e), true),
-            ZabMsg::NewLeader(e, h) => ("NEWLEADER", format!("{e} [… {}]", last_zxid(h)), Some(*e), false),
-            ZabMsg::AckLeader(e, _) => ("ACK-LD", e.to_string(), Some(*e), true),
-            ZabMsg::CommitLeader(e, z) => ("COMMIT-LD", z.to_string(), Some(*e), false),
-            ZabMsg::Propose(t) => ("PROPOSE", format!("{} {}", t.zxid, t.write), Some(t.zxid.epoch()), false),
-            ZabMsg::Ack(z) => ("ACK", z.to_string(), Some(z.epoch()), true),
-            ZabMsg::Commit(z) => ("COMMIT", z.to_string(), Some(z.epoch()), false),
-            ZabMsg::Forward(_, w) => ("REQUEST", w.to_string(), None, false),
-        };
-        MessageLabel { epoch, heartbeat: matches!(self, ZabMsg::Alive(_)), ..MessageLabel::new(kind, label, reply) }
+    pub fn describe(&self) -> Message {
+        let history = |epoch: &Epoch, txns| Subject::History { epoch: *epoch, last: last_zxid(txns) };
+
+        match self {
+            ZabMsg::Alive(_) => Message { is_heartbeat: true, ..Message::new(Kind::Alive, Subject::Nothing) },
+            ZabMsg::CEpoch(epoch) => Message::new(Kind::CurrentEpoch, number(*epoch)).in_epoch(*epoch),
+            ZabMsg::NewEpoch(epoch) => Message::new(Kind::NewEpoch, number(*epoch)).in_epoch(*epoch),
+            ZabMsg::AckEpoch(epoch, _, _, txns) => {
+                Message::reply(Kind::AckNewEpoch, history(epoch, txns)).in_epoch(*epoch)
+            }
+            ZabMsg::NewLeader(epoch, txns) => Message::new(Kind::NewLeader, history(epoch, txns)).in_epoch(*epoch),
+            ZabMsg::AckLeader(epoch, _) => Message::reply(Kind::AckLeader, number(*epoch)).in_epoch(*epoch),
+            ZabMsg::CommitLeader(epoch, zxid) => {
+                Message::new(Kind::CommitLeader, Subject::Zxid(*zxid)).in_epoch(*epoch)
+            }
+            ZabMsg::Propose(ZabTxn { zxid, write, .. }) => {
+                Message::new(Kind::Propose, Subject::Entry(*zxid, write.transaction())).in_epoch(zxid.epoch())
+            }
+            ZabMsg::Ack(zxid) => Message::reply(Kind::Ack, Subject::Zxid(*zxid)).in_epoch(zxid.epoch()),
+            ZabMsg::Commit(zxid) => Message::new(Kind::Commit, Subject::Zxid(*zxid)).in_epoch(zxid.epoch()),
+            ZabMsg::Forward(_, write) => Message::new(Kind::Request, Subject::Write(write.transaction())),
+        }
     }
 }
 

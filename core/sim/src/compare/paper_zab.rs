@@ -7,15 +7,18 @@
 
 use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer};
 use crate::compare::messages::{ModelMessage, RequestId, Write, ZabMsg as Msg, ZabTxn, last_zxid};
+use crate::sim::typed::step::{StepId, StepValue};
+use crate::sim::typed::view::{LogCell, ProtocolFigures};
+use crate::sim::view::DisplayState;
 use crate::sim::view::protocol::{Fact, Role, Stage, StepKind};
-use crate::sim::view::{DisplayState, LogCell};
-use alloc::format;
 use alloc::string::{String, ToString};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use serde::Serialize;
 use zebu_protocol::collections::{BTreeMap, BTreeSet};
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::protocol_event::PhaseName;
+use zebu_stream::message::ClientResponse;
 
 /// The time between two heartbeats, milliseconds.
 const TICK: u64 = 250;
@@ -105,9 +108,9 @@ impl PaperZab {
     }
 
     fn give_up(&mut self, out: &mut Output<'_>) {
-        out.step(StepKind::GivesUp, "", "", &[]);
+        out.step(StepKind::GivesUp, StepId::Nothing, StepValue::Nothing, &[]);
         for request_id in core::mem::take(&mut self.own_requests) {
-            out.answer(request_id, "the leader was lost before an answer came".into(), true, None);
+            out.answer(request_id, ClientResponse::LeaderLost);
         }
         self.look_for_leader(out);
     }
@@ -141,11 +144,11 @@ impl PaperZab {
         let Some(leader) = established.or(heard.first().copied()) else { return };
         out.timer(Timer::Phase, PHASE);
         if leader != self.id {
-            out.step(StepKind::FollowsProspect, "", "", &[leader]);
+            out.step(StepKind::FollowsProspect, StepId::Nothing, StepValue::Nothing, &[leader]);
             self.state = State::Following { leader, phase: PhaseName::Discovery };
             return out.send(leader, ModelMessage::Zab(Msg::CEpoch(self.disk.promised)));
         }
-        out.step(StepKind::Prospect, last_zxid(&self.disk.history), "", &heard);
+        out.step(StepKind::Prospect, last_zxid(&self.disk.history), StepValue::Nothing, &heard);
         let followers = BTreeMap::from([(self.id, self.disk.promised)]);
         self.state = State::Leading(Leadership { followers, ..Leadership::default() });
         for (from, promised) in core::mem::take(&mut self.early_followers) {
@@ -171,7 +174,7 @@ impl PaperZab {
         out.written = true;
         leadership.histories.insert(self.id, (self.disk.current, self.disk.history.clone()));
         let by: Vec<ServerId> = leadership.followers.keys().copied().collect();
-        out.step(StepKind::NewEpoch, epoch, "", &by);
+        out.step(StepKind::NewEpoch, epoch, StepValue::Nothing, &by);
         for to in by.into_iter().filter(|s| *s != self.id) {
             out.send(to, ModelMessage::Zab(Msg::NewEpoch(epoch)));
         }
@@ -209,7 +212,7 @@ impl PaperZab {
             leadership.histories.iter().max_by_key(|(id, (current, h))| (*current, last_zxid(h), **id == self.id));
         let Some((best, history)) = best.map(|(id, (_, h))| (*id, h.clone())) else { return };
         let turn = if best == self.id { StepKind::KeepsHistory } else { StepKind::TakesHistory };
-        out.step(turn, epoch, last_zxid(&history), &[best]);
+        out.step(turn, epoch, StepValue::Last(last_zxid(&history)), &[best]);
         leadership.fixed = true;
         leadership.acked.insert(self.id, last_zxid(&history));
         leadership.members = leadership.histories.keys().copied().filter(|s| *s != self.id).collect();
@@ -242,7 +245,7 @@ impl PaperZab {
         leadership.established = true;
         let by: Vec<ServerId> = leadership.acked.keys().copied().collect();
         let upto = last_zxid(&self.disk.history);
-        out.step(StepKind::Established, epoch, upto, &by);
+        out.step(StepKind::Established, epoch, StepValue::Last(upto), &by);
         for to in by.into_iter().filter(|s| *s != self.id) {
             out.send(to, ModelMessage::Zab(Msg::CommitLeader(epoch, upto)));
         }
@@ -268,7 +271,7 @@ impl PaperZab {
         let Some(epoch) = leadership.epoch.filter(|_| leadership.established) else { return };
         leadership.counter += 1;
         let txn = ZabTxn { zxid: Zxid::new(epoch, leadership.counter), write, origin, request_id };
-        out.step(StepKind::ProposesTxn, txn.zxid, &txn.write, &[]);
+        out.step(StepKind::ProposesTxn, txn.zxid, txn.write.step_value(), &[]);
         for to in &leadership.members {
             out.send(*to, ModelMessage::Zab(Msg::Propose(txn.clone())));
         }
@@ -304,9 +307,9 @@ impl PaperZab {
     fn deliver(&mut self, upto: Zxid, out: &mut Output<'_>) {
         while let Some(txn) = self.disk.history.get(self.delivered).filter(|t| t.zxid <= upto) {
             self.delivered += 1;
-            out.step(StepKind::Delivers, txn.zxid, &txn.write, &[]);
+            out.step(StepKind::Delivers, txn.zxid, txn.write.step_value(), &[]);
             if txn.origin == self.id && self.own_requests.remove(&txn.request_id) {
-                out.answer(txn.request_id, format!("committed {}", txn.zxid), false, Some(txn.zxid));
+                out.answer(txn.request_id, ClientResponse::Committed(txn.zxid));
             }
         }
     }
@@ -349,14 +352,14 @@ impl Machine for PaperZab {
                 let new = epoch > self.disk.promised;
                 self.disk.promised = epoch;
                 out.written |= new;
-                out.step(StepKind::AcksEpoch, epoch, last_zxid(&self.disk.history), &[from]);
+                out.step(StepKind::AcksEpoch, epoch, StepValue::Last(last_zxid(&self.disk.history)), &[from]);
                 let history = self.disk.history.clone();
                 out.send(from, ModelMessage::Zab(Msg::AckEpoch(epoch, new, self.disk.current, history)));
             }
             Msg::AckEpoch(epoch, new, current, history) => self.on_history(from, epoch, new, current, history, out),
             Msg::NewLeader(epoch, history) if follows && epoch == self.disk.promised => {
                 if self.disk.history != history {
-                    out.step(StepKind::AcceptsHistory, epoch, last_zxid(&history), &[from]);
+                    out.step(StepKind::AcceptsHistory, epoch, StepValue::Last(last_zxid(&history)), &[from]);
                 }
                 self.disk.current = epoch;
                 self.disk.history = history;
@@ -461,7 +464,7 @@ impl Machine for PaperZab {
             .enumerate()
             .map(|(i, t)| LogCell {
                 zxid: t.zxid,
-                label: t.write.to_string(),
+                transaction: Arc::new(t.write.transaction()),
                 synced: true,
                 acked: true,
                 committed: i < self.delivered,
@@ -487,6 +490,7 @@ impl Machine for PaperZab {
             facts: facts.into_iter().map(|(fact, e)| (fact, e.to_string())).collect(),
             badge: None,
             beside: None,
+            figures: ProtocolFigures::default(),
             crown: state == DisplayState::Leading,
             phase: Some(phase),
             epoch,

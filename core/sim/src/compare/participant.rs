@@ -4,14 +4,18 @@
 use crate::compare::locks::{Rows, Waiter};
 use crate::compare::machine::{CheckedState, MachineView, Output, Timer};
 use crate::compare::messages::{ModelMessage, RequestId, Write};
+use crate::sim::typed::step::{AbortReason, StepValue};
+use crate::sim::typed::view::{LogCell, ProtocolFigures};
+use crate::sim::view::DisplayState;
 use crate::sim::view::protocol::{Fact, Role, Stage, StepKind};
-use crate::sim::view::{DisplayState, LogCell};
 use alloc::format;
 use alloc::string::{String, ToString};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use serde::Serialize;
 use zebu_protocol::collections::{BTreeMap, order};
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
+use zebu_stream::message::ClientResponse;
 
 /// What survives a crash.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -43,10 +47,10 @@ impl Cause {
     /// The value of an abort's step is its reason.
     pub fn report(self, id: Zxid, heard: &[ServerId], out: &mut Output<'_>) {
         let (kind, reason) = match self {
-            Cause::AllVotedYes => (StepKind::DecidesCommit, ""),
-            Cause::VotedNo => (StepKind::DecidesAbort, "after a NO"),
-            Cause::Timeout => (StepKind::DecidesAbort, "after a timeout"),
-            Cause::Restart => (StepKind::DecidesAbort, "after a restart"),
+            Cause::AllVotedYes => (StepKind::DecidesCommit, StepValue::Nothing),
+            Cause::VotedNo => (StepKind::DecidesAbort, StepValue::Abort(AbortReason::VotedNo)),
+            Cause::Timeout => (StepKind::DecidesAbort, StepValue::Abort(AbortReason::Timeout)),
+            Cause::Restart => (StepKind::DecidesAbort, StepValue::Abort(AbortReason::Restart)),
         };
         out.step(kind, id, reason, heard);
     }
@@ -92,7 +96,7 @@ impl Participant {
         self.log.begun.insert(id, write.clone());
         out.written = true;
         self.last = Some(id);
-        out.step(StepKind::Begins, id, write, &self.participants);
+        out.step(StepKind::Begins, id, write.step_value(), &self.participants);
         out.timer(Timer::Votes(id), timeout);
         id
     }
@@ -100,14 +104,14 @@ impl Participant {
     /// A participant locks the row and votes YES, or waits for the lock. Returns whether it has voted.
     pub fn prepare(&mut self, w: Waiter, yes: ModelMessage, timeout: u64, out: &mut Output<'_>) -> bool {
         if !self.rows.lock(w.id, &w.write.path) {
-            out.step(StepKind::WaitsForLock, w.id, &w.write, &[]);
+            out.step(StepKind::WaitsForLock, w.id, w.write.step_value(), &[]);
             out.timer(Timer::Lock(w.id), timeout);
             self.rows.wait(w);
             return false;
         }
         out.stop(Timer::Lock(w.id));
         self.last = Some(w.id);
-        out.step(StepKind::VotesYes, w.id, &w.write, &[]);
+        out.step(StepKind::VotesYes, w.id, w.write.step_value(), &[]);
         self.log.prepared.push((w.id, w.write));
         out.written = true;
         out.send(w.from, yes);
@@ -117,7 +121,7 @@ impl Participant {
     /// The row is still locked, so the participant votes NO. Returns the coordinator.
     pub fn give_up(&self, id: Zxid, out: &mut Output<'_>) -> Option<ServerId> {
         let w = self.rows.waiting().iter().find(|w| w.id == id)?;
-        out.step(StepKind::VotesNo, id, &w.write, &[]);
+        out.step(StepKind::VotesNo, id, w.write.step_value(), &[]);
         Some(w.from)
     }
 
@@ -129,7 +133,7 @@ impl Participant {
         out.stop(Timer::Decision(id));
         out.stop(Timer::Lock(id));
         if let Some((_, write)) = self.log.prepared.iter().find(|(p, _)| *p == id) {
-            out.step(if commit { StepKind::Commits } else { StepKind::Aborts }, id, write, &[]);
+            out.step(if commit { StepKind::Commits } else { StepKind::Aborts }, id, write.step_value(), &[]);
             if commit {
                 self.rows.apply(id, write);
             }
@@ -178,7 +182,7 @@ impl Participant {
             .iter()
             .map(|(id, write)| LogCell {
                 zxid: *id,
-                label: write.to_string(),
+                transaction: Arc::new(write.transaction()),
                 synced: true,
                 acked: true,
                 committed: self.decision(*id) == Some(true),
@@ -205,6 +209,12 @@ impl Participant {
             about: about.map(|id| id.to_string()).unwrap_or_default(),
             badge: Some((Fact::Transaction, about.map_or_else(|| "–".into(), |id| id.to_string()))),
             beside: facts.iter().rev().find(|(f, _)| matches!(f, Fact::Locks | Fact::Waiting)).cloned(),
+            figures: ProtocolFigures {
+                transaction: about,
+                locked_rows: self.rows.locks().map(|(path, _)| path.to_string()).collect(),
+                waiting: self.rows.waiting().iter().map(|waiting| waiting.id).collect(),
+                ..ProtocolFigures::default()
+            },
             crown: coordinator,
             facts,
             phase: None,
@@ -224,11 +234,5 @@ impl Participant {
 
 /// Sends the decision to the client.
 pub(super) fn answer(request_id: RequestId, id: Zxid, commit: bool, out: &mut Output<'_>) {
-    let text = if commit { format!("committed {id}") } else { format!("aborted {id}") };
-    out.answer(request_id, text, !commit, Some(id));
-}
-
-/// A decision in a word.
-pub(super) fn word(commit: bool) -> &'static str {
-    if commit { "COMMIT" } else { "ABORT" }
+    out.answer(request_id, if commit { ClientResponse::Committed(id) } else { ClientResponse::Aborted(id) });
 }

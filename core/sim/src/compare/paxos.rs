@@ -8,14 +8,18 @@ use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer}
 use crate::compare::messages::{ModelMessage, PaxosMsg as Msg, RequestId, Write};
 use crate::sim::initial_state::InitialServer;
 use crate::sim::spec::Retry;
+use crate::sim::typed::step::{StepId, StepValue};
+use crate::sim::typed::view::{LogCell, ProtocolFigures};
+use crate::sim::view::DisplayState;
 use crate::sim::view::protocol::{Fact, Role, Stage, StepKind};
-use crate::sim::view::{DisplayState, LogCell};
 use alloc::format;
 use alloc::string::{String, ToString};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use serde::Serialize;
 use zebu_protocol::collections::{BTreeMap, BTreeSet};
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
+use zebu_stream::message::{ClientResponse, Transaction};
 
 /// How long a proposer waits for a majority, milliseconds.
 const MAJORITY_TIMEOUT: u64 = 500;
@@ -113,7 +117,7 @@ impl Paxos {
         self.attempts += 1;
         self.handed_over = false;
         let n = self.disk.number;
-        out.step(StepKind::Prepares, n, "", &self.acceptors);
+        out.step(StepKind::Prepares, n, StepValue::Nothing, &self.acceptors);
         for to in &self.acceptors {
             out.send(*to, ModelMessage::Paxos(Msg::Prepare(n)));
         }
@@ -136,11 +140,11 @@ impl Paxos {
         let value = match highest {
             Some((_, value)) => {
                 let turn = if value == own { StepKind::FreeToPropose } else { StepKind::Adopts };
-                out.step(turn, n, &value, &by);
+                out.step(turn, n, step_value(&value), &by);
                 value
             }
             None => {
-                out.step(StepKind::FreeToPropose, n, &own, &by);
+                out.step(StepKind::FreeToPropose, n, step_value(&own), &by);
                 own
             }
         };
@@ -160,7 +164,7 @@ impl Paxos {
             return;
         }
         let by: Vec<ServerId> = attempt.accepted.iter().copied().collect();
-        out.step(StepKind::IsChosen, self.disk.number, &value, &by);
+        out.step(StepKind::IsChosen, self.disk.number, step_value(&value), &by);
         for to in self.proposers.iter().chain(&self.acceptors).filter(|s| **s != self.id) {
             out.send(*to, ModelMessage::Paxos(Msg::Chosen(value.clone())));
         }
@@ -169,14 +173,14 @@ impl Paxos {
 
     fn learn(&mut self, value: String, out: &mut Output<'_>) {
         if self.chosen.is_none() {
-            out.step(StepKind::Learns, "", &value, &[]);
+            out.step(StepKind::Learns, StepId::Nothing, step_value(&value), &[]);
             self.chosen(value, out);
         }
     }
 
     fn chosen(&mut self, value: String, out: &mut Output<'_>) {
         for request_id in core::mem::take(&mut self.request_ids) {
-            out.answer(request_id, format!("chosen: {value}"), false, None);
+            out.answer(request_id, ClientResponse::Chosen(value.clone()));
         }
         self.chosen = Some(value);
         self.handed_over = false;
@@ -193,11 +197,11 @@ impl Paxos {
         out.stop(Timer::Majority);
         match self.retry {
             Retry::AtOnce => {
-                out.step(StepKind::Outbid, promised, "", &[]);
+                out.step(StepKind::Outbid, promised, StepValue::Nothing, &[]);
                 self.prepare(out);
             }
             Retry::BackOff | Retry::Leader => {
-                out.step(StepKind::BacksOff, promised, "", &[]);
+                out.step(StepKind::BacksOff, promised, StepValue::Nothing, &[]);
                 let longest = BACK_OFF << self.attempts.min(6);
                 let wait = out.rng.between(longest / 4, longest);
                 out.timer(Timer::Retry, wait);
@@ -218,26 +222,27 @@ impl Machine for Paxos {
         match msg {
             Msg::Prepare(n) => {
                 if n <= self.disk.promised {
-                    out.step(StepKind::RefusesPrepare, n, "", &[from]);
+                    out.step(StepKind::RefusesPrepare, n, StepValue::Nothing, &[from]);
                     return out.send(from, ModelMessage::Paxos(Msg::Refuse(n, self.disk.promised)));
                 }
                 self.disk.promised = n;
                 out.written = true;
                 let last = self.disk.accepted.last().cloned();
-                let carried = last.as_ref().map(|(k, v)| format!("({k}, {v})")).unwrap_or_default();
+                let carried =
+                    last.clone().map_or(StepValue::Nothing, |(number, value)| StepValue::Accepted { number, value });
                 out.step(StepKind::Promises, n, carried, &[from]);
                 out.send(from, ModelMessage::Paxos(Msg::Promise(n, last)));
             }
             Msg::Accept(n, value) => {
                 if n < self.disk.promised {
-                    out.step(StepKind::RefusesAccept, n, &value, &[from]);
+                    out.step(StepKind::RefusesAccept, n, step_value(&value), &[from]);
                     return out.send(from, ModelMessage::Paxos(Msg::Refuse(n, self.disk.promised)));
                 }
                 self.disk.promised = n;
                 if self.disk.accepted.last().is_none_or(|(last, _)| *last != n) {
                     self.disk.accepted.push((n, value.clone()));
                     out.written = true;
-                    out.step(StepKind::Accepts, n, &value, &[from]);
+                    out.step(StepKind::Accepts, n, step_value(&value), &[from]);
                 }
                 out.send(from, ModelMessage::Paxos(Msg::Accepted(n)));
             }
@@ -270,10 +275,10 @@ impl Machine for Paxos {
 
     fn on_request(&mut self, request_id: RequestId, write: Write, out: &mut Output<'_>) {
         if let Some(value) = &self.chosen {
-            return out.answer(request_id, format!("chosen: {value}"), false, None);
+            return out.answer(request_id, ClientResponse::Chosen(value.clone()));
         }
         if !self.proposes() {
-            return out.answer(request_id, "not a proposer".into(), true, None);
+            return out.answer(request_id, ClientResponse::NoProposer);
         }
         self.request_ids.push(request_id);
         if self.own.is_some() {
@@ -284,7 +289,7 @@ impl Machine for Paxos {
         match leader {
             Some(leader) => {
                 self.handed_over = true;
-                out.step(StepKind::HandsOver, "", &write.data, &[leader]);
+                out.step(StepKind::HandsOver, StepId::Nothing, step_value(&write.data), &[leader]);
                 out.send(leader, ModelMessage::Paxos(Msg::HandOver(write.data)));
                 out.timer(Timer::Retry, HAND_OVER_TIMEOUT);
             }
@@ -312,7 +317,7 @@ impl Machine for Paxos {
             .iter()
             .map(|(n, value)| LogCell {
                 zxid: self.place(*n),
-                label: value.clone(),
+                transaction: Arc::new(Transaction::Value(value.clone())),
                 synced: true,
                 acked: true,
                 committed: is_chosen(value),
@@ -355,6 +360,7 @@ impl Machine for Paxos {
             about,
             badge: Some((if proposes { Fact::Number } else { Fact::Promised }, number.to_string())),
             beside: facts.iter().rev().find(|(f, _)| matches!(f, Fact::Accepted | Fact::OwnValue)).cloned(),
+            figures: ProtocolFigures::default(),
             crown: false,
             facts,
             phase: None,
@@ -378,4 +384,8 @@ impl Machine for Paxos {
             chosen: self.chosen.clone(),
         }
     }
+}
+
+fn step_value(value: &str) -> StepValue {
+    StepValue::Write(Transaction::Value(value.into()))
 }

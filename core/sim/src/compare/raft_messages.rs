@@ -1,11 +1,10 @@
 //! The entries and messages of Raft.
 
-use crate::compare::message_parts::{MessageLabel, RequestId, Write};
-use alloc::format;
-use alloc::string::ToString;
+use crate::compare::message_parts::{RequestId, Write, number};
 use alloc::vec::Vec;
 use serde::Serialize;
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
+use zebu_stream::message::{Message, MessageKind as Kind, Subject};
 
 /// An entry of the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -39,30 +38,31 @@ pub(super) enum RaftMsg {
 }
 
 impl RaftMsg {
-    pub fn label(&self) -> MessageLabel {
-        let (kind, label, term, reply) = match self {
-            RaftMsg::RequestVote(term, last) => ("VOTE?", format!("{term} ({last})"), Some(*term), false),
-            RaftMsg::Vote(term, true) => ("GRANTED", term.to_string(), Some(*term), true),
-            RaftMsg::Vote(term, false) => ("DENIED", term.to_string(), Some(*term), true),
-            RaftMsg::Append(term, prev, entries, _) => {
-                let label = match entries.as_slice() {
-                    [] => format!("after {prev}"),
-                    [only] => format!("{} {}", only.at, only.write),
-                    [first, .., last] => format!("{} … {}", first.at, last.at),
-                };
-                ("APPEND", label, Some(*term), false)
+    pub fn describe(&self) -> Message {
+        match self {
+            RaftMsg::RequestVote(term, last) => {
+                Message::new(Kind::RequestVote, Subject::Candidacy { term: *term, last: *last }).in_epoch(*term)
             }
-            RaftMsg::Appended(term, upto, _) => ("APPENDED", upto.to_string(), Some(*term), true),
-            RaftMsg::Rejected(term, prev, _) => ("REJECTED", prev.to_string(), Some(*term), true),
-            RaftMsg::Request(_, write) => ("REQUEST", write.to_string(), None, false),
-            RaftMsg::Done(_, at) => ("COMMITTED", at.to_string(), Some(at.epoch()), true),
-        };
-        let heartbeat = match self {
-            RaftMsg::Append(_, _, entries, _) => entries.is_empty(),
-            RaftMsg::Appended(_, _, new) => !new,
-            _ => false,
-        };
-        MessageLabel { epoch: term, heartbeat, ..MessageLabel::new(kind, label, reply) }
+            RaftMsg::Vote(term, true) => Message::reply(Kind::Granted, number(*term)).in_epoch(*term),
+            RaftMsg::Vote(term, false) => Message::reply(Kind::Denied, number(*term)).in_epoch(*term),
+            RaftMsg::Append(term, previous, entries, _) => {
+                let subject = match entries.as_slice() {
+                    [] => Subject::After(*previous),
+                    [only] => Subject::Entry(only.at, only.write.transaction()),
+                    [first, .., last] => Subject::Entries { first: first.at, last: last.at },
+                };
+                Message { is_heartbeat: entries.is_empty(), ..Message::new(Kind::Append, subject).in_epoch(*term) }
+            }
+            RaftMsg::Appended(term, upto, has_new) => {
+                let message = Message::reply(Kind::Appended, Subject::Number(*upto as u64)).in_epoch(*term);
+                Message { is_heartbeat: !has_new, ..message }
+            }
+            RaftMsg::Rejected(term, previous, _) => {
+                Message::reply(Kind::Rejected, Subject::Number(*previous as u64)).in_epoch(*term)
+            }
+            RaftMsg::Request(_, write) => Message::new(Kind::Request, Subject::Write(write.transaction())),
+            RaftMsg::Done(_, at) => Message::reply(Kind::Committed, Subject::Zxid(*at)).in_epoch(at.epoch()),
+        }
     }
 }
 

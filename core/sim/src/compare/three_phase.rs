@@ -9,7 +9,8 @@
 use crate::compare::locks::Waiter;
 use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer};
 use crate::compare::messages::{ModelMessage, RequestId, ThreePhaseMsg as Msg, Write};
-use crate::compare::participant::{Cause, Participant, answer, word};
+use crate::compare::participant::{Cause, Participant, answer};
+use crate::sim::typed::step::StepValue;
 use crate::sim::view::protocol::{Stage, StepKind};
 use alloc::vec::Vec;
 use serde::Serialize;
@@ -81,14 +82,19 @@ impl ThreePhase {
         if any && !all && !taken.pre_committing {
             taken.pre_committing = true;
             let late: Vec<ServerId> = taken.states.iter().filter(|(_, pre)| !**pre).map(|(s, _)| *s).collect();
-            out.step(StepKind::PreCommits, id, "", &late);
+            out.step(StepKind::PreCommits, id, StepValue::Nothing, &late);
             for to in late {
                 out.send(to, ModelMessage::ThreePhase(Msg::PreCommit(id)));
             }
             out.timer(Timer::Collect(id), STATES_TIMEOUT);
             return;
         }
-        out.step(if any { StepKind::SomePreCommitted } else { StepKind::NonePreCommitted }, id, "", &heard);
+        out.step(
+            if any { StepKind::SomePreCommitted } else { StepKind::NonePreCommitted },
+            id,
+            StepValue::Nothing,
+            &heard,
+        );
         self.decided(id, any, out);
         for to in self.participant.others() {
             out.send(to, ModelMessage::ThreePhase(Msg::Decision(id, any)));
@@ -116,7 +122,7 @@ impl ThreePhase {
             coordination.pre_committing = true;
             out.stop(Timer::Votes(id));
             out.timer(Timer::Acks(id), ACKS_TIMEOUT);
-            out.step(StepKind::PreCommits, id, "", &self.participant.participants);
+            out.step(StepKind::PreCommits, id, StepValue::Nothing, &self.participant.participants);
             self.participant.to_all(&ModelMessage::ThreePhase(Msg::PreCommit(id)), out);
         }
     }
@@ -219,7 +225,7 @@ impl Machine for ThreePhase {
                 if self.pre_committed.insert(id) {
                     self.participant.last = Some(id);
                     out.written = true;
-                    out.step(StepKind::HasPreCommitted, id, "", &[]);
+                    out.step(StepKind::HasPreCommitted, id, StepValue::Nothing, &[]);
                 }
                 reply(Msg::PreCommitted(id), out);
                 self.wait_for_decision(id, out);
@@ -228,7 +234,7 @@ impl Machine for ThreePhase {
             Msg::PreCommitted(_) => self.pre_committed(from, id, out),
             Msg::Decision(_, commit) => {
                 if from.0 != id.epoch().0 {
-                    out.step(StepKind::Finishes, id, word(commit), &[from]);
+                    out.step(StepKind::Finishes, id, StepValue::Decision { commits: commit }, &[from]);
                 }
                 self.decided(id, commit, out);
             }
@@ -272,13 +278,13 @@ impl Machine for ThreePhase {
                     asked.extend(
                         Some(ServerId(id.epoch().0)).filter(|c| *c != self.participant.id && !asked.contains(c)),
                     );
-                    out.step(StepKind::AsksPeers, id, "", &asked);
+                    out.step(StepKind::AsksPeers, id, StepValue::Nothing, &asked);
                     for to in asked {
                         out.send(to, ModelMessage::ThreePhase(Msg::Ask(id)));
                     }
                     out.timer(Timer::Decision(id), DECISION_TIMEOUT);
                 } else {
-                    out.step(StepKind::TakesOver, id, "", &[]);
+                    out.step(StepKind::TakesOver, id, StepValue::Nothing, &[]);
                     self.participant.last = Some(id);
                     let own = self.pre_committed.contains(&id);
                     let states = BTreeMap::from([(self.participant.id, own)]);

@@ -8,7 +8,8 @@
 use crate::compare::locks::Waiter;
 use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer};
 use crate::compare::messages::{ModelMessage, RequestId, TwoPhaseMsg as Msg, Write};
-use crate::compare::participant::{Cause, Participant, answer, word};
+use crate::compare::participant::{Cause, Participant, answer};
+use crate::sim::typed::step::StepValue;
 use crate::sim::view::protocol::{Stage, StepKind};
 use alloc::vec::Vec;
 use serde::Serialize;
@@ -100,7 +101,7 @@ impl TwoPhase {
             return;
         }
         if from.0 != id.epoch().0 {
-            out.step(StepKind::Finishes, id, word(commit), &[from]);
+            out.step(StepKind::Finishes, id, StepValue::Decision { commits: commit }, &[from]);
         }
         self.decided(id, commit, out);
     }
@@ -135,11 +136,11 @@ impl Machine for TwoPhase {
             self.coordinated.insert(id, Coordination::default());
             match self.participant.decision(id) {
                 Some(commit) => {
-                    out.step(StepKind::ResendsDecision, id, word(commit), &[]);
+                    out.step(StepKind::ResendsDecision, id, StepValue::Decision { commits: commit }, &[]);
                     self.send_decision(id, commit, out);
                 }
                 None => {
-                    out.step(StepKind::PresumesAbort, id, "", &[]);
+                    out.step(StepKind::PresumesAbort, id, StepValue::Nothing, &[]);
                     self.decide(id, Cause::Restart, out);
                 }
             }
@@ -191,7 +192,7 @@ impl Machine for TwoPhase {
                 if news && known.len() + 1 == self.participant.participants.len() {
                     self.participant.last = Some(id);
                     let by: Vec<ServerId> = known.iter().copied().collect();
-                    out.step(StepKind::IsBlocked, id, "", &by);
+                    out.step(StepKind::IsBlocked, id, StepValue::Nothing, &by);
                 }
             }
         }
@@ -213,7 +214,7 @@ impl Machine for TwoPhase {
                     asked.push(coordinator);
                 }
                 if !self.uncertain.contains_key(&id) {
-                    out.step(StepKind::AsksPeers, id, "", &asked);
+                    out.step(StepKind::AsksPeers, id, StepValue::Nothing, &asked);
                 }
                 for to in asked {
                     out.send(to, ModelMessage::TwoPhase(Msg::Ask(id)));

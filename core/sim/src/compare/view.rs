@@ -1,14 +1,13 @@
 //! Making the view of a world of a compared protocol: the same as ZooKeeper's.
 
 use crate::compare::machine::MachineView;
-use crate::compare::world::{Next, Payload, Process};
+use crate::compare::world::{Next, Process};
 use crate::compare::{self, World, raft};
-use crate::sim::fault::Upcoming;
 use crate::sim::spec::Protocol;
-use crate::sim::view::{
-    ClientView, DisplayState, Flight, LinkView, NextEvent, Place, ProtocolView, RaftOptions, ServerDetails, ServerView,
-    WorldView, ZnodeView,
-};
+use crate::sim::typed::released;
+use crate::sim::typed::view::{ClientView, Flight, ProtocolFigures, ServerView, Upcoming, WorldView};
+use crate::sim::view::{DisplayState, LinkView, NextEvent, Place, ProtocolView, RaftOptions, ServerDetails, ZnodeView};
+use crate::sim::{fault, view};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -21,12 +20,16 @@ use zebu_protocol::time::Instant;
 
 impl World {
     /// The view at this moment.
-    pub fn view(&self) -> WorldView {
+    pub fn view(&self) -> view::WorldView {
         self.view_with(self.flights())
     }
 
     /// The view at this moment, with `flights` that are known already.
-    pub fn view_with(&self, flights: Vec<Flight>) -> WorldView {
+    pub fn view_with(&self, flights: Vec<view::Flight>) -> view::WorldView {
+        view::WorldView { flights, ..self.typed_view(Vec::new()).into() }
+    }
+
+    pub(super) fn typed_view(&self, flights: Vec<Flight>) -> WorldView {
         let mut servers: Vec<ServerView> = self.processes.iter().map(|p| server_view(p, self.now())).collect();
         if let Protocol::Raft { timeout_ms, .. } = self.spec.protocol {
             raft::compare_servers(&mut servers);
@@ -73,34 +76,21 @@ impl World {
     }
 
     /// The messages in flight, in order of sending.
-    pub fn flights(&self) -> Vec<Flight> {
-        self.packets
-            .iter()
-            .map(|(id, p)| {
-                let (kind, label, epoch, reply, heartbeat) = match &p.body {
-                    Payload::Protocol(msg) => {
-                        let l = msg.label();
-                        (l.kind.into(), l.label, l.epoch, l.reply, l.heartbeat)
-                    }
-                    Payload::Request(_, write) => ("write".into(), format!("{write}"), None, false, false),
-                    Payload::Reply(_, answer) => ("answer".into(), answer.text.clone(), None, true, false),
-                };
-                let lost = self.is_cut(p.from, p.to);
-                Flight {
-                    id: *id,
-                    from: p.from,
-                    to: p.to,
-                    kind,
-                    label,
-                    epoch,
-                    reply,
-                    heartbeat,
-                    sent: p.sent,
-                    due: p.due,
-                    lost,
-                }
-            })
-            .collect()
+    pub fn flights(&self) -> Vec<view::Flight> {
+        released(self.typed_flights())
+    }
+
+    pub(super) fn typed_flights(&self) -> Vec<Flight> {
+        let flights = self.packets.iter().map(|(id, packet)| Flight {
+            id: *id,
+            from: packet.from,
+            to: packet.to,
+            message: packet.body.describe(),
+            sent: packet.sent,
+            due: packet.due,
+            lost: self.is_cut(packet.from, packet.to),
+        });
+        flights.collect()
     }
 
     fn client_views(&self) -> Vec<ClientView> {
@@ -116,40 +106,42 @@ impl World {
                 paused: false,
                 cut: false,
                 recipe: None,
-                waiting: a.waiting.as_ref().map(|(_, line)| line.clone()),
+                waiting: a.waiting.as_ref().map(|(_, request)| request.clone()),
                 transcript: a.transcript.clone(),
             })
             .collect()
     }
 
-    fn next_event(&self) -> Option<NextEvent> {
+    fn next_event(&self) -> Option<Upcoming> {
         let (at, next) = self.next()?;
         self.event(at, next)
     }
 
     /// The next events, at most `most`, as things stand now.
-    pub fn upcoming(&self, most: usize) -> Vec<Upcoming> {
-        let mut all: Vec<_> = self.coming().collect();
-        order::sort(&mut all);
-        let message = |next| if let Next::Arrive(number) = next { Some(number) } else { None };
-        let some = all.into_iter().take(most);
-        some.filter_map(|(at, next)| {
-            Some(Upcoming { event: self.event(at, next)?, message: message(next), timer: None })
-        })
-        .collect()
+    pub fn upcoming(&self, most: usize) -> Vec<fault::Upcoming> {
+        released(self.typed_upcoming(most))
     }
 
-    fn event(&self, at: Instant, next: Next) -> Option<NextEvent> {
+    pub(super) fn typed_upcoming(&self, most: usize) -> Vec<Upcoming> {
+        let mut all: Vec<_> = self.coming().collect();
+        order::sort(&mut all);
+        all.into_iter().take(most).filter_map(|(at, next)| self.event(at, next)).collect()
+    }
+
+    fn event(&self, at: Instant, next: Next) -> Option<Upcoming> {
         let (place, what, quiet) = match next {
             Next::Start(id) => (Place::Server(id), format!("server {id} starts"), false),
             Next::Timer(id, timer) => (Place::Server(id), format!("server {id} {}", timer.text()), timer.is_quiet()),
             Next::Arrive(number) => {
                 let packet = self.packets.get(&number)?;
-                let flight = self.flights().into_iter().find(|f| f.id == number)?;
-                (packet.to, format!("{} {} reaches {}", flight.kind, flight.label, packet.to), flight.heartbeat)
+                let message = packet.body.describe();
+                let what = format!("{} {} reaches {}", message.kind, message.subject.label(), packet.to);
+                (packet.to, what, message.is_heartbeat)
             }
         };
-        Some(NextEvent { at: at.max(self.now), place, what, quiet })
+        let event = NextEvent { at: at.max(self.now), place, what, quiet };
+        let message = if let Next::Arrive(number) = next { Some(number) } else { None };
+        Some(Upcoming { event, message, timer: None, is_disk_sync: false })
     }
 }
 
@@ -168,6 +160,8 @@ fn server_view(process: &Process, now: Instant) -> ServerView {
     let p: MachineView = process.machine.view();
     let last = p.log.last().map_or(Zxid::ZERO, |c| c.zxid);
     let committed = p.log.iter().filter(|c| c.committed).map(|c| c.zxid).max().unwrap_or(Zxid::ZERO);
+    let election_at =
+        if process.paused { None } else { process.timers.get(&compare::machine::Timer::Election).copied() };
     let tree = p.rows.iter().map(|(path, data, zxid)| ZnodeView {
         path: path.clone(),
         data: data.clone(),
@@ -201,6 +195,7 @@ fn server_view(process: &Process, now: Instant) -> ServerView {
         quorum: p.quorum,
         outstanding: if process.up { p.outstanding } else { Vec::new() },
         log: p.log,
+        figures: ProtocolFigures { election_at, ..p.figures },
         details: ServerDetails { timers: timers(process, p.clock, now), ..ServerDetails::default() },
         protocol: Some(ProtocolView {
             role: p.role,

@@ -7,10 +7,13 @@ use crate::compare::messages::{ModelMessage, RequestId, Write};
 use crate::sim::command::ClientId;
 use crate::sim::initial_state::InitialState;
 use crate::sim::spec::{Protocol, StartMode};
-use crate::sim::trace::{LossReason, TraceEvent, TraceRecord};
-use crate::sim::view::{Place, TranscriptEntry};
+use crate::sim::typed::released;
+use crate::sim::typed::trace::{LossReason, TraceEvent, TraceRecord};
+use crate::sim::typed::view::TranscriptEntry;
+use crate::sim::view::Place;
 use crate::sim::{Stepped, WorldSpec};
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::time::Duration;
 use serde::Serialize;
@@ -20,6 +23,7 @@ use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::rng::Rng;
 use zebu_protocol::state_hash::StateHash;
 use zebu_protocol::time::Instant;
+use zebu_stream::message::{ClientRequest, ClientResponse, Message, MessageKind, Subject};
 
 /// The content of a message.
 #[derive(Clone, Debug, Serialize)]
@@ -27,6 +31,18 @@ pub(super) enum Payload {
     Protocol(ModelMessage),
     Request(RequestId, Write),
     Reply(RequestId, Answer),
+}
+
+impl Payload {
+    pub fn describe(&self) -> Arc<Message> {
+        Arc::new(match self {
+            Payload::Protocol(message) => message.describe(),
+            Payload::Request(_, write) => Message::new(MessageKind::Write, Subject::Write(write.transaction())),
+            Payload::Reply(_, Answer(response)) => {
+                Message::reply(MessageKind::Answer, Subject::Response(response.clone()))
+            }
+        })
+    }
 }
 
 /// A message in flight.
@@ -62,7 +78,7 @@ pub(super) struct Path {
 pub(super) struct Actor {
     pub home: ServerId,
     pub ended: bool,
-    pub waiting: Option<(RequestId, String)>,
+    pub waiting: Option<(RequestId, ClientRequest)>,
     pub transcript: Vec<TranscriptEntry>,
 }
 
@@ -176,7 +192,12 @@ impl World {
     }
 
     /// The events since the last call.
-    pub fn trace(&mut self) -> Vec<TraceRecord> {
+    pub fn trace(&mut self) -> Vec<crate::sim::trace::TraceRecord> {
+        released(self.typed_trace())
+    }
+
+    #[doc(hidden)]
+    pub fn typed_trace(&mut self) -> Vec<TraceRecord> {
         core::mem::take(&mut self.records)
     }
 
@@ -272,17 +293,18 @@ impl World {
 
     fn arrive(&mut self, id: u64, packet: Packet) -> Stepped {
         let Packet { from, to, body, .. } = packet;
-        let (kind, label, heartbeat) = describe(&body);
+        let message = body.describe();
+        let heartbeat = message.is_heartbeat;
         let down = matches!(to, Place::Server(s) if !self.processes.iter().any(|p| p.id == s && p.up));
         if down || self.is_cut(from, to) {
             let why = if down { LossReason::ReceiverDown } else { LossReason::ConnectionClosed };
-            self.record(|| TraceEvent::Lost { id, from, to, kind, why });
+            self.record(|| TraceEvent::Lost { id, from, to, kind: message.kind, why });
             if let Payload::Request(request_id, _) = body {
                 self.on_answer(request_id, lost_answer());
             }
             return self.stepped(to, heartbeat);
         }
-        self.record(|| TraceEvent::Delivered { id, from, to, kind, label });
+        self.record(|| TraceEvent::Delivered { id, from, to, message });
         match (from, to, body) {
             (Place::Server(from), Place::Server(to), Payload::Protocol(msg)) => {
                 self.drive(to, Input::Message(from, msg))
@@ -354,37 +376,35 @@ impl World {
         *last_arrival = due;
         let id = self.next_packet;
         self.next_packet += 1;
-        let (kind, label, _) = describe(&body);
-        self.record(|| TraceEvent::Sent { id, from, to, kind, label });
+        self.record(|| TraceEvent::Sent { id, from, to, message: body.describe() });
         self.packets.insert(id, Packet { from, to, body, sent, due });
     }
 
     /// Sends a client's request.
-    pub(super) fn request(&mut self, client: ClientId, line: String, write: Write) {
+    pub(super) fn request(&mut self, client: ClientId, request: ClientRequest, write: Write) {
         let request_id = RequestId(self.next_request);
         self.next_request += 1;
         self.invariants.on_request(&write);
         let Some(actor) = self.clients.get_mut(&client) else { return };
         let server = actor.home;
-        actor.waiting = Some((request_id, line.clone()));
-        actor.transcript.push(TranscriptEntry { line: line.clone(), answer: None, failed: false, event: false });
+        actor.waiting = Some((request_id, request.clone()));
+        actor.transcript.push(TranscriptEntry::Request(request.clone(), None));
         let old = actor.transcript.len().saturating_sub(MAX_EXCHANGES);
         actor.transcript.drain(..old);
-        self.record(|| TraceEvent::Asked { client, server: Some(server), line });
+        self.record(|| TraceEvent::Asked { client, server: Some(server), request });
         self.post(Place::Client(client), Place::Server(server), Payload::Request(request_id, write), self.now);
     }
 
     /// A client gets its response.
-    fn on_answer(&mut self, request_id: RequestId, answer: Answer) {
+    fn on_answer(&mut self, request_id: RequestId, Answer(response): Answer) {
         for (client, actor) in &mut self.clients {
-            let Some((_, line)) = actor.waiting.take_if(|(t, _)| *t == request_id) else { continue };
-            if let Some(entry) = actor.transcript.iter_mut().rev().find(|t| t.answer.is_none()) {
-                entry.answer = Some(answer.text.clone());
-                entry.failed = answer.failed;
+            let Some((_, request)) = actor.waiting.take_if(|(id, _)| *id == request_id) else { continue };
+            if let Some(entry) = actor.transcript.iter_mut().rfind(|entry| entry.is_pending()) {
+                entry.answer(response.clone());
             }
-            let error = (answer == lost_answer()).then_some(ZkError::ConnectionLoss);
-            let (client, zxid) = (*client, answer.id.filter(|z| *z != Zxid::ZERO));
-            let event = TraceEvent::Answered { client, line, answer: answer.text, error, zxid };
+
+            let zxid = response.decided().filter(|zxid| *zxid != Zxid::ZERO);
+            let event = TraceEvent::answered(*client, request, response, zxid);
             return self.record(|| event);
         }
     }
@@ -404,7 +424,7 @@ impl World {
 
     fn lose_packet(&mut self, id: u64, why: LossReason) {
         let Some(packet) = self.packets.remove(&id) else { return };
-        let (kind, _, _) = describe(&packet.body);
+        let kind = packet.body.describe().kind;
         self.record(|| TraceEvent::Lost { id, from: packet.from, to: packet.to, kind, why });
         if let Payload::Request(request_id, _) = packet.body {
             self.on_answer(request_id, lost_answer());
@@ -428,17 +448,5 @@ impl World {
 }
 
 fn lost_answer() -> Answer {
-    Answer { text: ZkError::ConnectionLoss.text().into(), failed: true, id: None }
-}
-
-/// Kind, label, and whether it is a heartbeat.
-fn describe(body: &Payload) -> (String, String, bool) {
-    match body {
-        Payload::Protocol(msg) => {
-            let letter = msg.label();
-            (letter.kind.into(), letter.label, letter.heartbeat)
-        }
-        Payload::Request(_, write) => ("write".into(), alloc::format!("{write}"), false),
-        Payload::Reply(_, answer) => ("answer".into(), answer.text.clone(), false),
-    }
+    Answer(Arc::new(ClientResponse::Error(ZkError::ConnectionLoss)))
 }

@@ -6,6 +6,7 @@
 use crate::sim::command::Command;
 use crate::sim::fault::Fault;
 use crate::sim::trace::TraceEvent;
+use crate::sim::typed;
 use crate::sim::view::{Flight, Place};
 use alloc::format;
 use alloc::string::String;
@@ -34,6 +35,14 @@ impl Anchor {
         let (at, after) =
             since_command.find_map(|(at, event)| Some((at, signature(event)?))).unwrap_or((now, String::new()));
         Anchor { at_us: now.0, after, since_us: now.0.saturating_sub(at.0) }
+    }
+
+    /// Like [`Anchor::new`]. It converts only the events that it needs.
+    #[doc(hidden)]
+    pub fn after<'a>(now: Instant, events: impl Iterator<Item = (Instant, &'a typed::trace::TraceEvent)>) -> Anchor {
+        let mut events = events.map(|(at, event)| (at, TraceEvent::from(event.clone())));
+        let last = events.find(|(_, event)| matches!(event, TraceEvent::Command { .. }) || signature(event).is_some());
+        Anchor::new(now, last.iter().map(|(at, event)| (*at, event)))
     }
 
     /// The anchor of a command for one of `flights`. The message's number changes with the protocol too.

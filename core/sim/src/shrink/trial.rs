@@ -6,13 +6,13 @@ use crate::sim::check::Rule;
 use crate::sim::command::{ClientId, Command};
 use crate::sim::{World, WorldSpec};
 use alloc::format;
-use alloc::string::ToString;
 use alloc::vec::Vec;
 use zebu_protocol::config::BrokenRule;
 use zebu_protocol::error::ZkError;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::time::Instant;
 use zebu_protocol::wire::notification::ServerState;
+use zebu_stream::message::Operation;
 
 /// The ticks that an election may take after a server has noticed that it needs one.
 const ELECTION_TICKS: u32 = 8;
@@ -142,10 +142,11 @@ impl Trial {
     fn lost_write(&self) -> Option<Finding> {
         let (server, writer) = (self.world.leader()?, self.played.writer);
         let tree = &self.world.processes().running_server(server)?.store().0.tree;
-        let successes = self.world.transcript(writer).filter(|entry| entry.answer.is_some() && !entry.failed);
-        let (request, path) = successes
-            .filter_map(|entry| entry.line.split_once(' '))
-            .find(|(request, path)| matches!(*request, "create" | "get") && tree.get(path).is_none())?;
+        let successes = self.world.transcript(writer).filter_map(|entry| entry.confirmed());
+        let (operation, path) =
+            successes.filter_map(|request| request.operation().zip(request.path())).find(|(operation, path)| {
+                matches!(operation, Operation::Create | Operation::Get) && tree.get(path).is_none()
+            })?;
         let reader = (0..NAMED_CLIENTS).map(ClientId).find(|id| *id != writer && self.world.client_is_over(*id))?;
 
         let mut trial = self.clone();
@@ -153,9 +154,9 @@ impl Trial {
         trial.give(Command::Ask { client: reader, line: format!("get {path}"), via: None });
         trial.wait(Wait::Answer(reader));
 
-        let answer = trial.world.transcript(reader).last()?.answer.as_ref()?;
-        let harm = Harm { path: path.into(), writer, reader, was_confirmed: request == "create" };
-        answer.contains(&ZkError::NoNode.to_string()).then(|| trial.conclude(self.played.clone(), Some(harm)))
+        let error = trial.world.transcript(reader).last()?.response()?.error()?;
+        let harm = Harm { path: path.into(), writer, reader, was_confirmed: operation == Operation::Create };
+        (error == ZkError::NoNode).then(|| trial.conclude(self.played.clone(), Some(harm)))
     }
 
     fn conclude(&self, plan: Plan, harm: Option<Harm>) -> Finding {

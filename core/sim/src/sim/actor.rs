@@ -2,16 +2,18 @@
 //! to another server when a connection breaks.
 
 use crate::sim::command::ClientId;
-use crate::sim::view::{ClientView, TranscriptEntry};
+use crate::sim::typed::view::{ClientView, TranscriptEntry};
 use alloc::collections::VecDeque;
-use alloc::string::String;
+use alloc::sync::Arc;
 use serde::Serialize;
-use zebu_client::client::{Client, Ending};
+use zebu_client::client::Client;
 use zebu_client::recipe::Recipe;
 use zebu_protocol::collections::BTreeMap;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::time::Instant;
 use zebu_protocol::wire::client::Request;
+use zebu_protocol::wire::client::WatcherEvent;
+use zebu_stream::message::{ClientRequest, ClientResponse};
 
 /// The number of exchanges that are kept for the view.
 const MAX_TRANSCRIPT: usize = 20;
@@ -28,10 +30,10 @@ pub(crate) struct Actor {
     pub attempt: u32,
     /// It was killed.
     pub dead: bool,
-    /// Requests that wait for a connection, as typed.
-    pub waiting: VecDeque<(Request, String)>,
-    /// Pending requests as typed, by xid.
-    pub lines: BTreeMap<i32, String>,
+    /// Requests that wait for a connection.
+    pub waiting: VecDeque<(Request, ClientRequest)>,
+    /// Pending requests, by xid.
+    pub lines: BTreeMap<i32, ClientRequest>,
     pub transcript: VecDeque<Exchange>,
     /// Paused by command.
     pub paused: bool,
@@ -97,16 +99,13 @@ impl Actor {
     }
 
     /// Records a request.
-    pub fn asked(&mut self, xid: Option<i32>, line: String) {
-        self.remember(Exchange { xid, entry: TranscriptEntry { line, answer: None, failed: false, event: false } });
+    pub fn asked(&mut self, xid: Option<i32>, request: ClientRequest) {
+        self.remember(Exchange { xid, entry: TranscriptEntry::Request(request, None) });
     }
 
     /// Records a watch event.
-    pub fn watch_event(&mut self, line: String) {
-        self.remember(Exchange {
-            xid: None,
-            entry: TranscriptEntry { line, answer: Some(String::new()), failed: false, event: true },
-        });
+    pub fn watch_event(&mut self, event: WatcherEvent) {
+        self.remember(Exchange { xid: None, entry: TranscriptEntry::WatchEvent(event) });
     }
 
     fn remember(&mut self, exchange: Exchange) {
@@ -118,16 +117,15 @@ impl Actor {
 
     /// A typed request was sent and has an xid now.
     pub fn numbered(&mut self, xid: i32) {
-        if let Some(exchange) = self.transcript.iter_mut().find(|e| e.xid.is_none() && e.entry.answer.is_none()) {
+        if let Some(exchange) = self.transcript.iter_mut().find(|e| e.xid.is_none() && e.entry.is_pending()) {
             exchange.xid = Some(xid);
         }
     }
 
     /// Records the response to the request with this xid, or without an xid to a request that was never sent.
-    pub fn answered(&mut self, xid: Option<i32>, answer: String, failed: bool) {
-        if let Some(exchange) = self.transcript.iter_mut().find(|e| e.xid == xid && e.entry.answer.is_none()) {
-            exchange.entry.answer = Some(answer);
-            exchange.entry.failed = failed;
+    pub fn answered(&mut self, xid: Option<i32>, response: Arc<ClientResponse>) {
+        if let Some(exchange) = self.transcript.iter_mut().find(|e| e.xid == xid && e.entry.is_pending()) {
+            exchange.entry.answer(response);
         }
     }
 
@@ -142,17 +140,8 @@ impl Actor {
             paused: self.paused && !self.is_over(),
             cut: self.cut && !self.is_over(),
             recipe: self.recipe.as_ref().filter(|_| !self.dead).map(Recipe::view),
-            waiting: self.transcript.iter().find(|e| e.entry.answer.is_none()).map(|e| e.entry.line.clone()),
+            waiting: self.transcript.iter().find(|e| e.entry.is_pending()).and_then(|e| e.entry.request().cloned()),
             transcript: self.transcript.iter().map(|e| e.entry.clone()).collect(),
         }
-    }
-}
-
-/// The answer to requests that were not sent before the session ended.
-pub(crate) fn ending_text(ending: Ending) -> &'static str {
-    match ending {
-        Ending::Expired => "the session has expired",
-        Ending::Closed => "the session is closed",
-        Ending::AuthFailed => "authentication failed",
     }
 }

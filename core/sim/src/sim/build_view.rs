@@ -1,22 +1,21 @@
 //! Builds the view of a world.
 
 use crate::sim::command::ClientId;
-use crate::sim::fault::Upcoming;
-use crate::sim::label::Labels;
+use crate::sim::describe;
 use crate::sim::net::{Conn, Packet, Payload};
 use crate::sim::process::Process;
 use crate::sim::queue::Due;
+use crate::sim::typed::view::{Flight, LogCell, ProtocolFigures, ServerView, TransactionCache, Upcoming, WorldView};
 use crate::sim::view::{
-    CheckView, ConfigView, DiskView, DisplayState, Flight, LogCell, MembersView, NextEvent, Place, ServerDetails,
-    ServerView, SessionView, WorldView, data,
+    CheckView, ConfigView, DiskView, DisplayState, MembersView, NextEvent, Place, ServerDetails, SessionView, data,
 };
-use crate::sim::{Next, World, label};
+use crate::sim::{Next, World};
 use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use bytes::Bytes;
-use core::mem;
 use zebu_protocol::collections::{BTreeMap, order};
 use zebu_protocol::config::{Ensemble, MemberKind, Membership};
 use zebu_protocol::disk::txn_log::{HEADER_SIZE, RECORD_OVERHEAD, padded_size};
@@ -30,17 +29,13 @@ use zebu_protocol::wire::notification::ServerState;
 const LOAD_EVENT: &str = "the clients of the load go on";
 
 impl World {
-    /// The view at this moment.
-    pub fn view(&self) -> WorldView {
-        self.view_with(self.flights(), &mut Labels::default())
-    }
-
-    /// The view at this moment, with `flights` that are known already; `labels` caches labels between calls.
-    pub fn view_with(&self, flights: Vec<Flight>, labels: &mut Labels) -> WorldView {
+    /// The view at this moment, with `flights` that are known already; `cache` is kept between calls.
+    #[doc(hidden)]
+    pub fn typed_view(&self, flights: Vec<Flight>, cache: &mut TransactionCache) -> WorldView {
         WorldView {
             at: self.now,
             events: self.executed,
-            servers: (0..self.processes.len()).map(|index| self.server_view(index, labels)).collect(),
+            servers: (0..self.processes.len()).map(|index| self.server_view(index, cache)).collect(),
             links: self.net.link_views(),
             flights,
             clients: self.clients.values().filter(|a| !self.is_load(Place::Client(a.id))).map(|a| a.view()).collect(),
@@ -49,7 +44,7 @@ impl World {
                 .all()
                 .map(|(rule, broken)| CheckView { name: rule.name().into(), broken: broken.map(Into::into) })
                 .collect(),
-            next: self.next_event(),
+            next: self.next_upcoming(),
         }
     }
 
@@ -101,25 +96,21 @@ impl World {
 
     /// Whether a client's last request succeeded; `None` while it is pending, or if there was none.
     pub fn last_answer(&self, client: ClientId) -> Option<bool> {
-        let last = self.clients.get(&client)?.transcript.iter().rev().map(|e| &e.entry).find(|t| !t.event)?;
-        last.answer.as_ref().map(|_| !last.failed)
+        let last = self.transcript(client).filter(|entry| entry.request().is_some()).last()?;
+        last.response().map(|response| !response.has_failed())
     }
 
-    /// The messages in flight, in order of sending. They are the part of [`World::view`] that changes most often.
-    pub fn flights(&self) -> Vec<Flight> {
-        self.flights_from(Vec::new())
-    }
-
-    /// Like [`World::flights`], but reuses the labels of `known`, which were in flight earlier in the same run. Making
-    /// labels is most of the work.
-    pub fn flights_from(&self, mut known: Vec<Flight>) -> Vec<Flight> {
+    /// The messages in flight, in order of sending. Those in `known`, which were in flight earlier in the same run, are
+    /// not decoded again.
+    #[doc(hidden)]
+    pub fn typed_flights(&self, known: &[Flight]) -> Vec<Flight> {
         let mut flights: Vec<Flight> = Vec::new();
         for (id, conn) in self.net.conns.iter().filter(|(_, conn)| !self.is_load(conn.ends[0])) {
             for towards in [0u8, 1] {
                 for packet in &conn.channels[usize::from(towards)].queue {
                     if !matches!(packet.payload, Payload::Syn | Payload::Fin) {
                         let before = known.binary_search_by_key(&packet.id, |f| f.id).ok();
-                        let before = before.and_then(|i| known.get_mut(i)).filter(|f| f.sent == packet.sent);
+                        let before = before.and_then(|i| known.get(i)).filter(|f| f.sent == packet.sent);
                         flights.push(self.flight(*id, conn, towards, packet, before));
                     }
                 }
@@ -129,31 +120,23 @@ impl World {
         flights
     }
 
-    fn flight(&self, id: u64, conn: &Conn, towards: u8, packet: &Packet, before: Option<&mut Flight>) -> Flight {
+    fn flight(&self, id: u64, conn: &Conn, towards: u8, packet: &Packet, before: Option<&Flight>) -> Flight {
         let (from, to) = (conn.ends[usize::from(1 - towards)], conn.ends[usize::from(towards)]);
-        if let Some(before) = before {
-            let (kind, label) = (mem::take(&mut before.kind), mem::take(&mut before.label));
-            return Flight { kind, label, from, to, due: packet.due, lost: self.net.is_cut(from, to), ..*before };
-        }
-        let described = self.describe(id, towards, packet);
-        Flight {
-            id: packet.id,
-            from,
-            to,
-            kind: described.kind,
-            label: described.label,
-            epoch: described.epoch,
-            reply: described.reply,
-            heartbeat: described.heartbeat,
-            sent: packet.sent,
-            due: packet.due,
-            lost: self.net.is_cut(from, to),
-        }
+        let message = match before {
+            Some(before) => before.message.clone(),
+            None => Arc::new(self.describe(id, towards, packet)),
+        };
+        Flight { id: packet.id, from, to, message, sent: packet.sent, due: packet.due, lost: self.net.is_cut(from, to) }
+    }
+
+    fn next_upcoming(&self) -> Option<Upcoming> {
+        let (at, next) = self.next_real()?;
+        let is_disk_sync = matches!(next, Next::Queued(Due::DiskDone { .. }));
+        Some(Upcoming { event: self.next_event(at, next)?, message: None, timer: None, is_disk_sync })
     }
 
     /// Describes the next event.
-    fn next_event(&self) -> Option<NextEvent> {
-        let (at, next) = self.next_real()?;
+    fn next_event(&self, at: Instant, next: Next) -> Option<NextEvent> {
         let (place, what, quiet) = match next {
             Next::ServerTimer(index) => {
                 let process = self.processes.get(index)?;
@@ -175,7 +158,8 @@ impl World {
     }
 
     /// The next events, at most `most`, as things stand now.
-    pub fn upcoming(&self, most: usize) -> Vec<Upcoming> {
+    #[doc(hidden)]
+    pub fn typed_upcoming(&self, most: usize) -> Vec<Upcoming> {
         let mut all: Vec<(Instant, u64, Upcoming)> = Vec::new();
         let mut before: BTreeMap<(u64, u8), usize> = BTreeMap::new();
         for (at, number, due) in self.queue.in_order() {
@@ -204,20 +188,22 @@ impl World {
             let Some((place, what, quiet)) = self.due_text(due, ahead).filter(|text| !self.is_load(text.0)) else {
                 continue;
             };
-            all.push((at, number, Upcoming { event: NextEvent { at, place, what, quiet }, message, timer: None }));
+            let event = NextEvent { at, place, what, quiet };
+            let is_disk_sync = matches!(due, Due::DiskDone { .. });
+            all.push((at, number, Upcoming { event, message, timer: None, is_disk_sync }));
         }
         for process in self.processes.iter() {
             let Some(at) = process.timer() else { continue };
             let (what, quiet) = self.timer_text(process);
             let timer = process.server.as_ref().and_then(|s| s.next_deadline()).map(|(_, reason)| reason);
             let event = NextEvent { at: at.max(self.now), place: Place::Server(process.id), what, quiet };
-            all.push((event.at, u64::MAX, Upcoming { event, message: None, timer }));
+            all.push((event.at, u64::MAX, Upcoming { event, message: None, timer, is_disk_sync: false }));
         }
         for (id, actor) in self.clients.iter().filter(|(id, _)| !self.is_load(Place::Client(**id))) {
             let Some(at) = actor.timer() else { continue };
             let (place, what) = (Place::Client(*id), format!("client {id} sends a ping"));
             let event = NextEvent { at: at.max(self.now), place, what, quiet: true };
-            all.push((event.at, u64::MAX, Upcoming { event, message: None, timer: None }));
+            all.push((event.at, u64::MAX, Upcoming { event, message: None, timer: None, is_disk_sync: false }));
         }
         // The sort is stable: equal elements keep their order.
         order::sort_by_key(&mut all, |(at, number, _)| (*at, *number));
@@ -238,7 +224,7 @@ impl World {
                 let (from, to) = (c.ends[usize::from(1 - towards)], c.ends[usize::from(towards)]);
                 let packet = c.channels[usize::from(towards)].queue.get(ahead)?;
                 let d = self.describe(conn, towards, packet);
-                (to, format!("{} {} from {from} arrives at {to}", d.kind, d.label), d.heartbeat)
+                (to, format!("{} {} from {from} arrives at {to}", d.kind, d.subject.label()), d.is_heartbeat)
             }
             Due::Break { conn, message } => {
                 let c = self.net.conns.get(&conn)?;
@@ -296,7 +282,7 @@ impl World {
         }
     }
 
-    fn server_view(&self, index: usize, labels: &mut Labels) -> ServerView {
+    fn server_view(&self, index: usize, cache: &mut TransactionCache) -> ServerView {
         let (process, known) = (&self.processes[index], self.config_of(index));
         let members = match &process.server {
             Some(server) => server.peer().members().clone(),
@@ -337,13 +323,14 @@ impl World {
                 ..ServerDetails::default()
             },
             protocol: None,
+            figures: ProtocolFigures::default(),
         };
         match &process.server {
-            Some(server) => self.add_running(&mut view, process, server, labels),
+            Some(server) => self.add_running(&mut view, process, server, cache),
             None => {
                 let cell = |(zxid, txn): &(Zxid, Bytes)| LogCell {
                     zxid: *zxid,
-                    label: labels.of(*zxid, txn),
+                    transaction: cache.decode(*zxid, txn),
                     synced: true,
                     acked: *zxid <= committed,
                     committed: *zxid <= committed,
@@ -354,7 +341,13 @@ impl World {
         view
     }
 
-    fn add_running(&self, view: &mut ServerView, process: &Process, server: &Server<Unshared>, labels: &mut Labels) {
+    fn add_running(
+        &self,
+        view: &mut ServerView,
+        process: &Process,
+        server: &Server<Unshared>,
+        cache: &mut TransactionCache,
+    ) {
         let status = server.status();
         view.state = match status.state {
             ServerState::Looking => DisplayState::Looking,
@@ -379,7 +372,7 @@ impl World {
             .history()
             .map(|(entry, synced)| LogCell {
                 zxid: entry.zxid,
-                label: labels.of(entry.zxid, &entry.txn),
+                transaction: cache.decode(entry.zxid, &entry.txn),
                 synced,
                 acked: entry.zxid <= acked.max(status.committed),
                 committed: entry.zxid <= status.committed,
@@ -436,7 +429,7 @@ fn disk_view(process: &Process) -> DiskView {
         snapshots: media.files().filter_map(|(snapshot, _)| snapshot).collect(),
         logs: media.files().filter_map(|(_, log)| ends(log)).collect(),
         log_size: log_size(&media.entries),
-        unsynced: waiting.map(label::record).collect(),
+        unsynced: waiting.map(describe::record).collect(),
         syncing,
         read: process.read,
     }

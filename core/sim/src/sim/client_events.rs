@@ -1,19 +1,21 @@
 //! Carries out what simulated clients do, and delivers messages to them.
 
 use crate::sim::World;
-use crate::sim::actor::ending_text;
 use crate::sim::command::ClientId;
 use crate::sim::net::{ConnKind, Net, Packet, Payload};
 use crate::sim::process::Process;
-use crate::sim::trace::{SessionChange, TraceEvent};
+use crate::sim::typed::trace::{SessionChange, TraceEvent};
 use crate::sim::view::Place;
-use alloc::string::{String, ToString};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::time::Duration;
-use zebu_client::client::{ClientEvent, ClientOutput, Credential, RequestError, command_line};
+use zebu_client::client::{ClientEvent, ClientOutput, Credential, RequestError};
 use zebu_protocol::error::ZkError;
 use zebu_protocol::id::ServerId;
+use zebu_protocol::id::Zxid;
+use zebu_protocol::wire::client::{Outcome, Response};
 use zebu_protocol::wire::client::{Request, xid};
+use zebu_stream::message::ClientResponse;
 
 /// How long a client waits before it connects again.
 pub(super) const REDIAL: Duration = Duration::from_millis(100);
@@ -132,7 +134,7 @@ impl World {
             if proof && actor.lines.contains_key(&xid::AUTH) {
                 return;
             }
-            let Some((request, text)) = actor.waiting.pop_front() else { return };
+            let Some((request, shown)) = actor.waiting.pop_front() else { return };
             let mut out = Vec::new();
             let asked = match request {
                 // The client also repeats it on every later connection.
@@ -146,9 +148,9 @@ impl World {
                     self.checks.on_request(id, xid, request);
                 }
                 actor.numbered(xid);
-                actor.lines.insert(xid, text.clone());
+                actor.lines.insert(xid, shown.clone());
                 let server = Some(actor.home);
-                self.record(|| TraceEvent::Asked { client: id, server, line: text });
+                self.record(|| TraceEvent::Asked { client: id, server, request: shown });
             }
             self.client_outputs(id, out);
         }
@@ -175,6 +177,16 @@ impl World {
         }
     }
 
+    fn record_response(&mut self, id: ClientId, xid: i32, outcome: Outcome, zxid: Option<Zxid>) {
+        let Some(actor) = self.clients.get_mut(&id) else { return };
+        // Credentials that are repeated on a later connection were answered before.
+        let Some(request) = actor.lines.remove(&xid) else { return };
+
+        let response = Arc::new(ClientResponse::from(outcome));
+        actor.answered(Some(xid), response.clone());
+        self.record(|| TraceEvent::answered(id, request, response, zxid));
+    }
+
     fn client_event(&mut self, id: ClientId, event: ClientEvent) {
         let is_load = self.is_load(Place::Client(id));
         let Some(actor) = self.clients.get_mut(&id) else { return };
@@ -192,28 +204,15 @@ impl World {
                 self.recipe(id, |recipe, now, out| recipe.on_connected(now, session, fresh, out));
             }
             ClientEvent::Answer { xid, zxid, outcome, .. } => {
-                let line = actor.lines.remove(&xid).unwrap_or_default();
-                let answer = command_line::answer(&outcome);
-                actor.answered(Some(xid), answer.clone(), outcome.is_err());
-                let error = outcome.as_ref().err().copied();
-                self.record(|| TraceEvent::Answered { client: id, line, answer, error, zxid: Some(zxid) });
+                self.record_response(id, xid, outcome.clone(), Some(zxid));
                 self.on_recipe_answer(id, xid, outcome.map(|r| (zxid, r)).map_err(RequestError::Refused));
             }
             ClientEvent::Unanswered { xid, .. } => {
-                let line = actor.lines.remove(&xid).unwrap_or_default();
-                let error = ZkError::ConnectionLoss;
-                actor.answered(Some(xid), error.to_string(), true);
-                self.record(|| TraceEvent::Answered {
-                    client: id,
-                    line,
-                    answer: error.to_string(),
-                    error: Some(error),
-                    zxid: None,
-                });
+                self.record_response(id, xid, Err(ZkError::ConnectionLoss), None);
                 self.on_recipe_answer(id, xid, Err(RequestError::Lost));
             }
             ClientEvent::Watch { event, .. } => {
-                actor.watch_event(command_line::event(&event));
+                actor.watch_event(event.clone());
                 self.record(|| TraceEvent::WatchFired {
                     client: id,
                     kind: event.kind,
@@ -222,13 +221,8 @@ impl World {
                 self.recipe(id, |recipe, now, out| recipe.on_watch(now, &event, out));
             }
             ClientEvent::Auth { accepted, .. } => {
-                // Credentials that are repeated on a later connection were answered before.
-                if let Some(line) = actor.lines.remove(&xid::AUTH) {
-                    let error = (!accepted).then_some(ZkError::AuthFailed);
-                    let answer = error.map_or_else(|| "ok".into(), |e| e.text().to_string());
-                    actor.answered(Some(xid::AUTH), answer.clone(), !accepted);
-                    self.record(|| TraceEvent::Answered { client: id, line, answer, error, zxid: None });
-                }
+                let outcome = if accepted { Ok(Response::Empty) } else { Err(ZkError::AuthFailed) };
+                self.record_response(id, xid::AUTH, outcome, None);
                 self.flush_client(id);
             }
             ClientEvent::Disconnected => {
@@ -239,9 +233,8 @@ impl World {
                 self.recipe(id, |recipe, now, out| recipe.on_disconnected(now, trusted, out));
             }
             ClientEvent::Over(ending) => {
-                let left: Vec<String> = actor.waiting.drain(..).map(|(_, line)| line).collect();
-                for _ in left {
-                    actor.answered(None, ending_text(ending).into(), true);
+                for _ in core::mem::take(&mut actor.waiting) {
+                    actor.answered(None, Arc::new(ClientResponse::NotSent(ending)));
                 }
                 let session = actor.client.session();
                 let conn = actor.conn.take();

@@ -6,7 +6,7 @@ use crate::sim::net::{ConnKind, Payload};
 use crate::sim::rule::Rule;
 use crate::sim::running_snapshot::Destination;
 use crate::sim::spec::Fidelity;
-use crate::sim::trace::{LossReason, TraceEvent};
+use crate::sim::typed::trace::{LossReason, TraceEvent};
 use crate::sim::view::{Place, ReadView};
 use alloc::collections::VecDeque;
 use alloc::format;

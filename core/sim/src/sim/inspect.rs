@@ -3,7 +3,7 @@
 use crate::sim::World;
 use crate::sim::command::ClientId;
 use crate::sim::process::Processes;
-use crate::sim::view::TranscriptEntry;
+use crate::sim::typed::view::TranscriptEntry;
 
 impl World {
     pub(crate) fn processes(&self) -> &Processes {

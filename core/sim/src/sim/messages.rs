@@ -1,16 +1,17 @@
 //! Sends messages, and records them in the trace.
 
 use crate::sim::World;
-use crate::sim::label::{self, Described};
+use crate::sim::describe;
 use crate::sim::net::{Packet, Payload};
 use crate::sim::rule::Rule;
 use crate::sim::spec::Fidelity;
-use crate::sim::trace::{LossReason, TraceEvent};
+use crate::sim::typed::trace::{LossReason, TraceEvent};
 use crate::sim::view::Place;
 use alloc::format;
+use alloc::sync::Arc;
 use bytes::BytesMut;
-use zebu_client::client::command_line;
 use zebu_protocol::wire::peer::{Limits, PacketDecoder, PeerMsg, Sender};
+use zebu_stream::message::{Message, Operation};
 
 impl World {
     /// Sends a message on a connection, from the end at `place`.
@@ -36,21 +37,17 @@ impl World {
         self.load.is_some() && self.net.conns.get(&conn).is_some_and(|conn| self.is_load(conn.ends[0]))
     }
 
-    /// Describes a message in words.
-    pub(super) fn describe(&self, conn: u64, towards: u8, packet: &Packet) -> Described {
-        let Some(c) = self.net.conns.get(&conn) else { return Described::default() };
+    /// Says what a packet is.
+    pub(super) fn describe(&self, conn: u64, towards: u8, packet: &Packet) -> Message {
+        let Some(c) = self.net.conns.get(&conn) else { return describe::unreadable() };
         let to = c.ends[usize::from(towards)];
         match (&packet.payload, to) {
-            (Payload::Frame(frame), Place::Server(_)) => label::from_client(frame, packet.first),
-            (Payload::Frame(frame), Place::Client(id)) => label::to_client(frame, packet.first, |xid| {
+            (Payload::Frame(frame), Place::Server(_)) => describe::from_client(frame, packet.first),
+            (Payload::Frame(frame), Place::Client(id)) => describe::to_client(frame, packet.first, |xid| {
                 let actor = self.clients.get(&id)?;
-                actor
-                    .client
-                    .pending()
-                    .find(|(number, _)| *number == xid)
-                    .map(|(_, request)| command_line::name(request))
+                actor.client.pending().find(|(number, _)| *number == xid).map(|(_, request)| Operation::of(request))
             }),
-            (payload, _) => label::between_servers(payload),
+            (payload, _) => describe::payload(payload),
         }
     }
 
@@ -58,9 +55,9 @@ impl World {
         let Some(c) = self.net.conns.get(&conn) else { return };
         let (from, to) = (c.ends[usize::from(1 - towards)], c.ends[usize::from(towards)]);
         let Some(packet) = c.channels[usize::from(towards)].queue.iter().rfind(|p| !p.copy) else { return };
-        let Described { kind, label, .. } = self.describe(conn, towards, packet);
+        let message = Arc::new(self.describe(conn, towards, packet));
         let id = packet.id;
-        self.record(|| TraceEvent::Sent { id, from, to, kind, label });
+        self.record(|| TraceEvent::Sent { id, from, to, message });
     }
 
     pub(super) fn record_delivery(&mut self, conn: u64, towards: u8, packet: &Packet) {
@@ -69,9 +66,9 @@ impl World {
         }
         let Some(c) = self.net.conns.get(&conn) else { return };
         let (from, to) = (c.ends[usize::from(1 - towards)], c.ends[usize::from(towards)]);
-        let Described { kind, label, .. } = self.describe(conn, towards, packet);
+        let message = Arc::new(self.describe(conn, towards, packet));
         let id = packet.id;
-        self.record(|| TraceEvent::Delivered { id, from, to, kind, label });
+        self.record(|| TraceEvent::Delivered { id, from, to, message });
     }
 
     pub(super) fn record_loss(&mut self, packet: &Packet, from: Place, to: Place, why: LossReason) {
@@ -82,10 +79,7 @@ impl World {
         {
             return;
         }
-        let kind = match &packet.payload {
-            Payload::Frame(_) => "frame".into(),
-            payload => label::between_servers(payload).kind,
-        };
+        let kind = describe::payload(&packet.payload).kind;
         let id = packet.id;
         self.record(|| TraceEvent::Lost { id, from, to, kind, why });
     }

@@ -17,6 +17,7 @@ mod client_port;
 mod clock;
 pub mod command;
 pub mod deployment;
+mod describe;
 pub(crate) mod disk;
 mod edition;
 mod effects;
@@ -26,8 +27,6 @@ mod execute;
 pub mod fault;
 pub mod initial_state;
 mod inspect;
-#[doc(hidden)]
-pub mod label;
 pub mod load;
 mod messages;
 #[doc(hidden)]
@@ -38,6 +37,7 @@ mod process;
 mod progress;
 mod published_bug;
 mod queue;
+mod released_view;
 mod renamed;
 pub(crate) mod rule;
 mod running_snapshot;
@@ -50,6 +50,8 @@ pub mod timed_fault;
 mod topology;
 pub mod trace;
 mod transfer;
+#[doc(hidden)]
+pub mod typed;
 pub mod view;
 mod workload;
 
@@ -73,7 +75,8 @@ use crate::sim::queue::{Due, Queue};
 use crate::sim::spec::StartMode;
 use crate::sim::sweep::driver::SweepDriver;
 use crate::sim::timed_fault::Schedule;
-use crate::sim::trace::{TraceEvent, TraceRecord};
+use crate::sim::typed::released;
+use crate::sim::typed::trace::{TraceEvent, TraceRecord};
 use crate::sim::view::Place;
 use alloc::boxed::Box;
 use alloc::sync::Arc;
@@ -238,7 +241,12 @@ impl World {
     }
 
     /// The events since the last call, if [`WorldSpec::trace`] is set.
-    pub fn trace(&mut self) -> Vec<TraceRecord> {
+    pub fn trace(&mut self) -> Vec<crate::sim::trace::TraceRecord> {
+        released(self.typed_trace())
+    }
+
+    #[doc(hidden)]
+    pub fn typed_trace(&mut self) -> Vec<TraceRecord> {
         core::mem::take(&mut self.records)
     }
 

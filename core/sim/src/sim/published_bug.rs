@@ -3,7 +3,7 @@
 
 use crate::sim::World;
 use crate::sim::process::Process;
-use crate::sim::view::ServerView;
+use crate::sim::typed::view::ServerView;
 use alloc::collections::VecDeque;
 use zebu_protocol::effect::Record;
 use zebu_protocol::id::Lsn;

@@ -29,3 +29,7 @@ pub mod trouble {
     pub type UnsteadyLink = crate::sim::fault::UnsteadyLink;
     pub type Upcoming = crate::sim::fault::Upcoming;
 }
+
+pub mod label {
+    pub use crate::sim::typed::view::TransactionCache as Labels;
+}

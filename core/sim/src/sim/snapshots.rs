@@ -6,7 +6,7 @@ use crate::sim::process::Process;
 use crate::sim::queue::Due;
 use crate::sim::rule::Rule;
 use crate::sim::running_snapshot::{Destination, RunningSnapshot};
-use crate::sim::trace::TraceEvent;
+use crate::sim::typed::trace::TraceEvent;
 use crate::sim::view::Place;
 use alloc::format;
 use alloc::string::{String, ToString};

@@ -6,6 +6,7 @@ use zebu_protocol::collections::order;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::time::Instant;
 use zebu_stream::Item;
+use zebu_stream::message::MessageKind;
 
 /// A round trip is the median of this many samples.
 const SAMPLES: usize = 9;
@@ -58,10 +59,10 @@ impl Links {
     /// Takes note of an item of `server`.
     pub fn apply(&mut self, at: Instant, server: ServerId, item: &Item) {
         match item {
-            Item::Sent(message) => self.change((server, message.peer), &|link| link.sent(at, &message.kind)),
+            Item::Sent(message) => self.change((server, message.peer), &|link| link.sent(at, message.typed_kind())),
             Item::Received(message) => {
                 self.change((message.peer, server), &|link| (link.arrived, link.expected) = (Some(at), None));
-                if message.kind == "PONG" {
+                if message.typed_kind() == MessageKind::Pong {
                     self.change((server, message.peer), &|link| link.answered(at));
                 }
             }
@@ -100,11 +101,11 @@ impl Links {
 }
 
 impl Link {
-    fn sent(&mut self, at: Instant, kind: &str) {
+    fn sent(&mut self, at: Instant, kind: MessageKind) {
         match kind {
-            "PING" if self.pings.len() < MAX_PINGS => self.pings.push(at),
+            MessageKind::Ping if self.pings.len() < MAX_PINGS => self.pings.push(at),
             // Earlier pings belong to another connection, or may be ignored.
-            "UPTODATE" => self.pings.clear(),
+            MessageKind::UpToDate => self.pings.clear(),
             _ => {}
         }
     }

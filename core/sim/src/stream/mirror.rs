@@ -14,6 +14,7 @@ use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::time::Instant;
 use zebu_protocol::tree::Tree;
 use zebu_protocol::wire::txn::{Txn, TxnBody};
+use zebu_stream::message::MessageKind;
 use zebu_stream::origin::{Origin, OriginServer};
 use zebu_stream::{
     Annex, ClientView, ExtendedStep, Item, LOG_ENTRIES, Observation, Presence, ServerMessage, ServerState, ServerStep,
@@ -294,7 +295,7 @@ impl MirroredServer {
 
     /// Whether the arrival of this message would be in its stream.
     fn would_report(&self, message: &ServerMessage) -> bool {
-        self.is_running && !self.is_paused && (!self.is_summarising || message.kind == "VOTE")
+        self.is_running && !self.is_paused && (!self.is_summarising || message.typed_kind() == MessageKind::Vote)
     }
 
     fn new(id: ServerId) -> MirroredServer {

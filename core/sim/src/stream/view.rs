@@ -1,15 +1,20 @@
 //! The view of a real ensemble, in the same form as that of a simulated one.
 
 use super::mirror::{Mirror, MirroredServer};
-use crate::sim::label::Labels;
+use crate::sim::typed::view::{
+    ClientView, Flight, LogCell, ProtocolFigures, ServerView, TransactionCache, TranscriptEntry, WorldView,
+};
+use crate::sim::view as released;
 use crate::sim::view::data::{self, ZnodeDetails};
-use crate::sim::view::{DisplayState, Flight, LinkView, LogCell, ServerDetails, ServerView, SessionView, WorldView};
+use crate::sim::view::{DisplayState, LinkView, ServerDetails, SessionView};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::status::{Status, Timer};
 use zebu_protocol::time::Instant;
 use zebu_protocol::wire::notification::ServerState;
 use zebu_stream::Presence;
+use zebu_stream::message::{ClientRequest, ClientResponse, reported_watch_event};
 
 impl Mirror {
     /// The established leader of the highest epoch among the servers with a stream, with its status.
@@ -24,18 +29,29 @@ impl Mirror {
     /// The view after `events` steps. No invariants are checked, because streams may have gaps.
     ///
     /// A view has no state "unknown". Ask [`Mirror::presence`] before you show a server as down.
-    pub fn view(&self, events: u64, flights: Vec<Flight>, labels: &mut Labels) -> WorldView {
+    pub fn view(
+        &self,
+        events: u64,
+        flights: Vec<released::Flight>,
+        cache: &mut TransactionCache,
+    ) -> released::WorldView {
+        let view = self.typed_view(events, Vec::new(), cache).into();
+        released::WorldView { flights, clients: self.clients.clone(), ..view }
+    }
+
+    #[doc(hidden)]
+    pub fn typed_view(&self, events: u64, flights: Vec<Flight>, cache: &mut TransactionCache) -> WorldView {
         WorldView {
             at: self.now,
             events,
-            servers: self.servers.iter().map(|server| self.server_view(server, labels)).collect(),
+            servers: self.servers.iter().map(|server| self.server_view(server, cache)).collect(),
             links: self
                 .cut
                 .iter()
                 .map(|(from, to)| LinkView { from: *from, to: *to, cut: true, delay_ms: 0 })
                 .collect(),
             flights,
-            clients: self.clients.clone(),
+            clients: self.clients.iter().map(client_view).collect(),
             checks: Vec::new(),
             next: None,
         }
@@ -47,7 +63,7 @@ impl Mirror {
         running.map(|server| data::details(&server.tree, &|_| Vec::new())).unwrap_or_default()
     }
 
-    fn server_view(&self, server: &MirroredServer, labels: &mut Labels) -> ServerView {
+    fn server_view(&self, server: &MirroredServer, cache: &mut TransactionCache) -> ServerView {
         let mut view = ServerView {
             id: server.id,
             kind: server.kind,
@@ -74,6 +90,7 @@ impl Mirror {
             sessions: Vec::new(),
             deadline: None,
             protocol: None,
+            figures: ProtocolFigures::default(),
             details: ServerDetails::default(),
         };
         let presence = self.presence(server.id);
@@ -90,7 +107,7 @@ impl Mirror {
         for (zxid, txn) in server.log.iter() {
             view.log.push(LogCell {
                 zxid: *zxid,
-                label: labels.of(*zxid, txn),
+                transaction: cache.decode(*zxid, txn),
                 synced: *zxid <= status.synced,
                 acked: *zxid <= acked,
                 committed: *zxid <= status.committed,
@@ -137,4 +154,31 @@ fn display_state(state: ServerState) -> DisplayState {
         ServerState::Leading => DisplayState::Leading,
         ServerState::Observing => DisplayState::Observing,
     }
+}
+
+fn client_view(client: &released::ClientView) -> ClientView {
+    ClientView {
+        id: client.id,
+        server: client.server,
+        connected: client.connected,
+        session: client.session,
+        ended: client.ended,
+        paused: client.paused,
+        cut: client.cut,
+        recipe: client.recipe.clone(),
+        waiting: client.waiting.as_deref().map(ClientRequest::reported),
+        transcript: client.transcript.iter().map(transcript_entry).collect(),
+    }
+}
+
+fn transcript_entry(entry: &released::TranscriptEntry) -> TranscriptEntry {
+    if entry.event
+        && let Some(event) = reported_watch_event(&entry.line)
+    {
+        return TranscriptEntry::WatchEvent(event);
+    }
+
+    let request = ClientRequest::reported(&entry.line);
+    let response = entry.answer.as_ref().map(|text| ClientResponse::reported(&request, text, entry.failed));
+    TranscriptEntry::Request(request, response.map(Arc::new))
 }

@@ -2,12 +2,13 @@
 
 use super::situation::Situation;
 use crate::texts::{Key, Texts, capital};
+use crate::world::World;
 use zebu_core::compare::AnyWorld;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::sim::view::WorldView;
-use zebu_core::sim::view::protocol::Fact;
 use zebu_core::time::Instant;
+use zebu_core::typed::view::WorldView;
+use zebu_core::typed::view::protocol::Fact;
 
 /// When a run has taken too long. An election takes a tenth of that.
 pub(super) const TIME_LIMIT_MS: u32 = 5_000;
@@ -73,7 +74,7 @@ impl Situation {
         let has_result = |world: &AnyWorld| !self.is_paxos() && world.leader().is_some();
         while !has_result(&world) && world.step_within(limit).is_some() {}
 
-        let (winner, view) = (if self.is_paxos() { first } else { world.leader() }?, world.view());
+        let (winner, view) = (if self.is_paxos() { first } else { world.leader() }?, World::view(&world));
         let server = view.servers.iter().find(|server| server.id == winner && first.is_none_or(|id| id == winner))?;
         let chosen = if self.is_paxos() { Some((server.epoch.0, chosen_at(&view, winner)?)) } else { None };
         Some(Outcome { winner, present, log: server.log.iter().map(|cell| cell.zxid).collect(), chosen })

@@ -2,12 +2,13 @@
 
 use super::answer::{Answer, Outcome, TIME_LIMIT_MS, chosen_at, client_of};
 use crate::texts::{Key, Lang, Texts};
+use crate::world::World;
 use serde_json::json;
 use std::collections::BTreeSet;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::scenario::{ClientName, Condition, Player, Run, RunAction, RunStep, Selector, Text};
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::sim::view::WorldView;
+use zebu_core::typed::view::WorldView;
 
 impl Answer {
     /// The scenario file that shows an outcome.
@@ -33,7 +34,7 @@ impl Answer {
             rest.push(RunAction::Run { ms: TIME_LIMIT_MS });
         }
 
-        let end = player.world().view();
+        let end = World::view(player.world());
         let broken = end.checks.iter().find(|check| check.broken.is_some());
         rest.extend(broken.map(|check| RunAction::Expect(Condition::Broken(check.name.to_string()))));
         steps.extend(passage(rest, self.text(|texts| self.last_words(texts, &end)), view));

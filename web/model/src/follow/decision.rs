@@ -1,13 +1,12 @@
 //! The decisions that a student makes in a server's place. The right choice is the one that the core has made.
 
-use super::message::Meaning;
 use super::reaction::{Change, Facts, Reaction};
 use crate::history::driver::Driver;
 use crate::history::event_index::Activity;
 use zebu_core::config::BrokenRule;
 use zebu_core::protocol_event::SyncKind;
 use zebu_core::sim::command::Command;
-use zebu_core::sim::trace::TraceEvent;
+use zebu_core::typed::trace::TraceEvent;
 
 /// What a server can do with a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,15 +71,20 @@ fn choice_with(rule: BrokenRule, reaction: &Reaction, mut trial: Driver) -> Opti
 
     let records = trial.trace();
     let events: Vec<&TraceEvent> = records.iter().map(|record| &record.event).collect();
-    let sent =
-        events.iter().filter_map(|event| if let TraceEvent::Sent { kind, .. } = event { Some(&**kind) } else { None });
+    let sent = events
+        .iter()
+        .filter_map(|event| if let TraceEvent::Sent { message, .. } = event { Some(message.kind) } else { None });
     let doing = if reaction.change.choice()?.all_like().contains(&Choice::KeepVote) {
         Activity::Looking
     } else {
         Activity::Broadcast
     };
-    let facts =
-        Facts { sent: sent.collect(), events, arrived: reaction.message().map(Meaning::of), doing: Some(doing) };
+    let facts = Facts {
+        sent: sent.collect(),
+        events,
+        arrived: reaction.message().map(|sent| sent.meaning()),
+        doing: Some(doing),
+    };
 
     match facts.change()? {
         Change::HearsVote => Some(Choice::KeepVote),

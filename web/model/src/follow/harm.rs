@@ -2,12 +2,14 @@
 
 use super::reaction::Reaction;
 use crate::history::timeline::Timeline;
+use std::sync::Arc;
 use zebu_core::config::BrokenRule;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::CommandError;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::fault::Fault;
-use zebu_core::sim::view::{DisplayState, Place, ServerView, WorldView};
+use zebu_core::typed::message::Transaction;
+use zebu_core::typed::view::{DisplayState, Place, ServerView, WorldView};
 
 /// Milliseconds that a slow disk takes for a sync.
 const SLOW_DISK: u32 = 2_000;
@@ -22,9 +24,9 @@ pub enum Harm {
     /// The server has made the choice, about this write or else about a vote.
     Chosen(Option<Zxid>),
     /// The write is committed, although only these servers have it on their disks.
-    Committed { write: String, zxid: Zxid, on_disk: Vec<ServerId> },
+    Committed { write: Arc<Transaction>, zxid: Zxid, on_disk: Vec<ServerId> },
     /// This server leads, without a write that was committed.
-    Lost { write: String, leader: ServerId },
+    Lost { write: Arc<Transaction>, leader: ServerId },
     /// Nothing was lost this time.
     Escaped,
 }
@@ -98,7 +100,7 @@ fn commit(zxid: Zxid, timeline: &mut Timeline) -> Option<Harm> {
 
     let holders = view.servers.iter().filter(|server| server.synced >= zxid);
     let on_disk: Vec<ServerId> = holders.map(|server| server.id).collect();
-    let write = view.servers.iter().flat_map(|server| &server.log).find(|cell| cell.zxid == zxid)?.label.clone();
+    let write = view.servers.iter().flat_map(|server| &server.log).find(|cell| cell.zxid == zxid)?.transaction.clone();
     (on_disk.len() < view.servers.first()?.quorum).then_some(Harm::Committed { write, zxid, on_disk })
 }
 
@@ -124,7 +126,7 @@ fn elect(timeline: &mut Timeline) -> Option<Harm> {
     let leader = await_leader(timeline)?;
     let lost =
         before.servers.iter().flat_map(|server| &server.log).find(|cell| cell.committed && !has(&leader, cell.zxid))?;
-    Some(Harm::Lost { write: lost.label.clone(), leader: leader.id })
+    Some(Harm::Lost { write: lost.transaction.clone(), leader: leader.id })
 }
 
 fn await_leader(timeline: &mut Timeline) -> Option<ServerView> {

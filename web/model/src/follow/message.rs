@@ -1,13 +1,9 @@
-//! What a message means. The trace has only its name in the protocol and a label.
+//! The part that a message has in a write, an election or a recovery.
 
 use crate::history::messages::SentMessage;
-use zebu_core::id::{Epoch, ServerId, Zxid};
+use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::SyncKind;
-use zebu_core::sim::view::{Flight, Place};
-
-/// The operations of clients that are followed.
-const WRITES: [&str; 6] = ["write", "create", "set", "delete", "multi", "setAcl"];
-const READS: [&str; 3] = ["get", "ls", "stat"];
+use zebu_core::typed::message::{Message, MessageKind, Subject};
 
 /// A message of ZooKeeper's protocol, or between a client and a server of any protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,44 +30,30 @@ pub enum Meaning {
 }
 
 impl Meaning {
-    pub fn of(message: &SentMessage) -> Meaning {
-        Meaning::read(message.from, message.to, &message.kind, &message.label)
-    }
+    pub fn of(message: &Message) -> Meaning {
+        use MessageKind as Kind;
 
-    pub fn of_flight(flight: &Flight) -> Meaning {
-        Meaning::read(flight.from, flight.to, &flight.kind, &flight.label)
-    }
-
-    fn read(from: Place, to: Place, kind: &str, label: &str) -> Meaning {
-        let is_operation = WRITES.contains(&kind) || READS.contains(&kind);
-        match (from, to) {
-            (Place::Client(_), _) if WRITES.contains(&kind) => Meaning::Write,
-            (Place::Client(_), _) if READS.contains(&kind) => Meaning::Read,
-            (_, Place::Client(_)) if is_operation || kind == "answer" => Meaning::Response,
-            (Place::Client(_), _) | (_, Place::Client(_)) => Meaning::Other,
-            (Place::Server(_), Place::Server(_)) => Meaning::between_servers(kind, label).unwrap_or(Meaning::Other),
+        match (message.kind, &message.subject) {
+            (Kind::Operation(operation), _) if !operation.is_write() && !operation.is_read() => Meaning::Other,
+            (Kind::Operation(_) | Kind::Answer, _) if message.is_reply => Meaning::Response,
+            (Kind::Operation(operation), _) if operation.is_read() => Meaning::Read,
+            (Kind::Operation(_) | Kind::Write, _) => Meaning::Write,
+            (Kind::Request, subject) if subject.path().is_some() => Meaning::Request,
+            (Kind::Proposal, Subject::Entry(zxid, _)) => Meaning::Proposal(*zxid),
+            (Kind::Ack, Subject::Zxid(zxid)) if zxid.counter() == 0 => Meaning::AckHistory,
+            (Kind::Ack, Subject::Zxid(zxid)) => Meaning::Ack(*zxid),
+            (Kind::Commit | Kind::Inform, Subject::Zxid(zxid) | Subject::Entry(zxid, _)) => Meaning::Commit(*zxid),
+            (Kind::Vote, Subject::Vote { candidate, .. }) => Meaning::Vote(*candidate),
+            (Kind::FollowerInfo | Kind::ObserverInfo, _) => Meaning::FollowerInfo,
+            (Kind::LeaderInfo, _) => Meaning::LeaderInfo,
+            (Kind::AckEpoch, _) => Meaning::AckEpoch,
+            (Kind::Diff, _) => Meaning::Sync(SyncKind::Diff),
+            (Kind::Trunc, _) => Meaning::Sync(SyncKind::Trunc),
+            (Kind::Snap, _) => Meaning::Sync(SyncKind::Snap),
+            (Kind::NewLeader, _) => Meaning::NewLeader,
+            (Kind::UpToDate, _) => Meaning::UpToDate,
+            _ => Meaning::Other,
         }
-    }
-
-    fn between_servers(kind: &str, label: &str) -> Option<Meaning> {
-        let first = label.split(' ').next()?;
-        Some(match kind {
-            "REQUEST" if label.contains('/') => Meaning::Request,
-            "PROPOSAL" => Meaning::Proposal(zxid(first)?),
-            "ACK" if zxid(first)?.counter() == 0 => Meaning::AckHistory,
-            "ACK" => Meaning::Ack(zxid(first)?),
-            "COMMIT" | "INFORM" => Meaning::Commit(zxid(first)?),
-            "VOTE" => Meaning::Vote(ServerId(first.parse().ok()?)),
-            "FOLLOWERINFO" | "OBSERVERINFO" => Meaning::FollowerInfo,
-            "LEADERINFO" => Meaning::LeaderInfo,
-            "ACKEPOCH" => Meaning::AckEpoch,
-            "DIFF" => Meaning::Sync(SyncKind::Diff),
-            "TRUNC" => Meaning::Sync(SyncKind::Trunc),
-            "SNAP" => Meaning::Sync(SyncKind::Snap),
-            "NEWLEADER" => Meaning::NewLeader,
-            "UPTODATE" => Meaning::UpToDate,
-            _ => return None,
-        })
     }
 
     /// The transaction that it is about.
@@ -80,13 +62,8 @@ impl Meaning {
     }
 }
 
-/// Reads `2:5`.
-pub fn zxid(text: &str) -> Option<Zxid> {
-    let (epoch, counter) = text.split_once(':')?;
-    Some(Zxid::new(Epoch(epoch.parse().ok()?), counter.parse().ok()?))
-}
-
-/// Whether a transaction with this label only opens or closes a session.
-pub fn is_session(label: &str) -> bool {
-    label.ends_with("+session") || label.ends_with("−session")
+impl SentMessage {
+    pub fn meaning(&self) -> Meaning {
+        Meaning::of(&self.message)
+    }
 }

@@ -14,7 +14,7 @@ use rules::Topic;
 use zebu_core::collections::BTreeSet;
 use zebu_core::id::ServerId;
 use zebu_core::sim::spec::Protocol;
-use zebu_core::sim::view::{Place, WorldView};
+use zebu_core::typed::view::{Place, WorldView};
 
 /// The most reactions in a trail.
 const MAX_TRAIL: usize = 14;

@@ -1,6 +1,6 @@
 //! What one server or client does with a message, with the end of a disk sync, or with the end of a wait.
 
-use super::message::{self, Meaning};
+use super::message::Meaning;
 use crate::history::event_index::Activity;
 use crate::history::importance::{Importance, importance};
 use crate::history::load::{has_load, is_routine_message};
@@ -8,8 +8,9 @@ use crate::history::messages::{SentMessage, place_of};
 use crate::history::timeline::Timeline;
 use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::protocol_event::{ProtocolEvent, StandDown, SyncKind};
-use zebu_core::sim::trace::TraceEvent;
-use zebu_core::sim::view::{DisplayState, Place, WorldView};
+use zebu_core::typed::message::{MessageKind, Subject};
+use zebu_core::typed::trace::TraceEvent;
+use zebu_core::typed::view::{DisplayState, Place, WorldView};
 use zebu_core::wire::notification::Vote;
 
 /// How many messages back an earlier one is looked for.
@@ -116,7 +117,7 @@ pub(super) struct Facts<'a> {
     pub events: Vec<&'a TraceEvent>,
     pub arrived: Option<Meaning>,
     /// The kinds of the messages that were sent.
-    pub sent: Vec<&'a str>,
+    pub sent: Vec<MessageKind>,
     /// What the server is doing afterwards.
     pub doing: Option<Activity>,
 }
@@ -136,13 +137,13 @@ impl Reaction {
         let sent = || recent().take_while(|message| message.sent == moment);
         let facts = Facts {
             events,
-            arrived: arrived.map(Meaning::of),
-            sent: sent().map(|message| &*message.kind).collect(),
+            arrived: arrived.map(|sent| sent.meaning()),
+            sent: sent().map(|sent| sent.message.kind).collect(),
             doing: band.map(|band| band.doing),
         };
 
         let change = if timeline.world().spec().protocol.is_zookeeper() {
-            facts.change().or_else(|| of_disk(sent().map(Meaning::of)).filter(|_| has_synced))?
+            facts.change().or_else(|| of_disk(sent().map(|sent| sent.meaning())).filter(|_| has_synced))?
         } else {
             let is_told = arrived.is_some() && !history.is_quiet(moment);
             facts.other().or(is_told.then_some(Change::Receives))?
@@ -162,14 +163,17 @@ impl Reaction {
             let is_earlier =
                 |other: &SentMessage| other.delivered().is_some_and(|at| (since..self.moment).contains(&at));
             return recent.any(|other| {
-                (other.from, other.to, &other.label) == (vote.from, vote.to, &vote.label) && is_earlier(other)
+                (other.from, other.to, &other.message.subject) == (vote.from, vote.to, &vote.message.subject)
+                    && is_earlier(other)
             });
         }
 
         let Some(zxid) = self.zxid() else { return false };
-        let is_of_load = has_load && arrived.is_none_or(|message| is_routine_message(&message.kind));
-        let names_session =
-            |other: &SentMessage| message::is_session(&other.label) && Meaning::of(other).zxid() == Some(zxid);
+        let is_of_load = has_load && arrived.is_none_or(|sent| is_routine_message(sent.message.kind));
+        let names_session = |other: &SentMessage| match &other.message.subject {
+            Subject::Entry(at, transaction) => *at == zxid && transaction.is_session(),
+            _ => false,
+        };
         is_of_load || recent.any(names_session)
     }
 
@@ -181,7 +185,7 @@ impl Reaction {
             let own = receiver.vote.filter(|_| receiver.state == DisplayState::Looking)?;
             let (_, received) = *receiver.ballots.iter().find(|(voter, _)| Place::Server(*voter) == message.from)?;
             let have = receiver.ballots.iter().filter(|(_, ballot)| *ballot == own).count();
-            match Meaning::of(message) == Meaning::Vote(received.leader) {
+            match message.meaning() == Meaning::Vote(received.leader) {
                 true if received == own => Some(Change::CountsVote { have, need: receiver.quorum }),
                 true if received < own => Some(Change::KeepsVote { received, own }),
                 _ => None,
@@ -219,7 +223,7 @@ impl Reaction {
             | Change::CountsAck { zxid, .. }
             | Change::Applies(zxid)
             | Change::GetsMissingWrite(zxid) => Some(zxid),
-            Change::IgnoresAck => Meaning::of(self.message()?).zxid(),
+            Change::IgnoresAck => self.message()?.meaning().zxid(),
             _ => None,
         }
     }
@@ -316,22 +320,24 @@ impl Facts<'_> {
     }
 
     fn arrival(&self) -> Option<Change> {
-        let sends = |kind: &str| self.sent.contains(&kind);
+        let sends = |kind| self.sent.contains(&kind);
         let is_serving = self.doing == Some(Activity::Broadcast);
         Some(match self.arrived? {
             Meaning::Vote(_) if self.doing == Some(Activity::Looking) => Change::HearsVote,
-            Meaning::Write if sends("REQUEST") => Change::Forwards,
+            Meaning::Write if sends(MessageKind::Request) => Change::Forwards,
             Meaning::Read if !self.sent.is_empty() => Change::Reads,
             Meaning::Response => self.answered()?,
-            Meaning::Proposal(zxid) if is_serving => Change::Logs { zxid, is_acknowledged: sends("ACK") },
+            Meaning::Proposal(zxid) if is_serving => Change::Logs { zxid, is_acknowledged: sends(MessageKind::Ack) },
             Meaning::Proposal(zxid) => Change::GetsMissingWrite(zxid),
             Meaning::Ack(_) if is_serving => Change::IgnoresAck,
-            Meaning::FollowerInfo => Change::HearsLastPromise { has_epoch: sends("LEADERINFO") },
+            Meaning::FollowerInfo => Change::HearsLastPromise { has_epoch: sends(MessageKind::LeaderInfo) },
             Meaning::LeaderInfo => Change::StoresEpoch,
             Meaning::AckEpoch => Change::HearsPromise,
             Meaning::Sync(kind) => Change::BeginsSync(kind),
             Meaning::NewLeader => Change::StoresHistory,
-            Meaning::AckHistory if sends("UPTODATE") || !is_serving => Change::HearsConfirmation { admits: is_serving },
+            Meaning::AckHistory if sends(MessageKind::UpToDate) || !is_serving => {
+                Change::HearsConfirmation { admits: is_serving }
+            }
             Meaning::UpToDate => Change::Serves,
             Meaning::Vote(_)
             | Meaning::Write

@@ -3,9 +3,10 @@
 use super::reaction::Change;
 use crate::texts::Texts;
 use zebu_core::sim::spec::Protocol;
-use zebu_core::sim::trace::TraceEvent;
-use zebu_core::sim::view::protocol::{ProtocolStep, RaftStep, StepKind};
-use zebu_core::sim::view::{DisplayState, WorldView};
+use zebu_core::typed::step::ProtocolStep;
+use zebu_core::typed::trace::TraceEvent;
+use zebu_core::typed::view::protocol::{RaftStep, StepKind};
+use zebu_core::typed::view::{DisplayState, WorldView};
 
 /// Every list has so many rules. They are counted from 1.
 pub const RULES: usize = 4;
@@ -120,7 +121,7 @@ impl Change {
 fn rule_of_step(step: &ProtocolStep) -> usize {
     use StepKind as Kind;
 
-    if let Some((step, _)) = step.raft() {
+    if let Some(step) = step.raft {
         return match step {
             RaftStep::StartsElection | RaftStep::SplitVote => 1,
             RaftStep::GrantsVote | RaftStep::HasVoted | RaftStep::HasNewerLog | RaftStep::Wins => 2,

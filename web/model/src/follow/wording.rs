@@ -5,11 +5,13 @@ use super::harm::Harm;
 use super::message::Meaning;
 use super::reaction::{Cause, Change, Reaction};
 use crate::history::messages::SentMessage;
-use crate::texts::{Caption, Key, Texts, capital, captions, responses};
+use crate::texts::messages;
+use crate::texts::{Caption, Key, Texts, capital, captions};
 use std::fmt::Display;
 use zebu_core::id::Zxid;
 use zebu_core::protocol_event::{SyncKind, VoteCriterion};
-use zebu_core::sim::view::{Place, WorldView};
+use zebu_core::typed::message::{Message, MessageKind, Operation, Subject};
+use zebu_core::typed::view::{Place, WorldView};
 use zebu_core::wire::notification::Vote;
 
 /// Puts reactions into words.
@@ -58,15 +60,31 @@ impl Wording<'_> {
     /// What a transaction does, such as `/x=2`.
     pub fn write(self, zxid: Zxid) -> String {
         let mut cells = self.view.servers.iter().flat_map(|server| server.log.iter().rev());
-        let label = cells.find(|cell| cell.zxid == zxid).map(|cell| &*cell.label);
-        label.filter(|label| label.contains('/')).map_or_else(|| zxid.to_string(), str::to_owned)
+        match cells.find(|cell| cell.zxid == zxid) {
+            Some(cell) if cell.transaction.path().is_some() => messages::transaction(self.texts, &cell.transaction),
+            Some(_) | None => zxid.to_string(),
+        }
     }
 
-    fn arrival(self, message: &SentMessage, change: &Change) -> String {
-        let meaning = Meaning::of(message);
-        let (key, what) = match meaning {
-            Meaning::Write | Meaning::Read => (Key::FollowCauseRequest, request(&message.kind, &message.label)),
-            _ if matches!(message.to, Place::Client(_)) => (Key::FollowCauseResponse, String::new()),
+    /// A request as it was typed: `set /x 2`. The other protocols have only one kind.
+    fn request(self, message: &Message) -> String {
+        let operation = if let MessageKind::Operation(operation) = message.kind { operation } else { Operation::Set };
+        format!("{} {}", operation.name(), messages::subject(self.texts, &message.subject).replacen('=', " ", 1))
+    }
+
+    /// The epoch or the zxid in a message, without a word.
+    fn number(self, message: &Message) -> String {
+        match &message.subject {
+            Subject::Epoch(epoch) => epoch.to_string(),
+            other => messages::subject(self.texts, other),
+        }
+    }
+
+    fn arrival(self, sent: &SentMessage, change: &Change) -> String {
+        let message = &sent.message;
+        let (key, what) = match sent.meaning() {
+            Meaning::Write | Meaning::Read => (Key::FollowCauseRequest, self.request(message)),
+            _ if matches!(sent.to, Place::Client(_)) => (Key::FollowCauseResponse, String::new()),
             _ if !self.is_zookeeper() => (Key::FollowCauseOther, message.kind.to_string()),
             Meaning::Request => (Key::FollowCauseForwarded, String::new()),
             Meaning::Proposal(zxid) if matches!(change, Change::GetsMissingWrite(_)) => {
@@ -76,16 +94,16 @@ impl Wording<'_> {
             Meaning::Ack(zxid) => (Key::FollowCauseAck, self.write(zxid)),
             Meaning::Commit(zxid) => (Key::FollowCauseCommit, self.write(zxid)),
             Meaning::Vote(candidate) => (Key::FollowCauseVote, candidate.to_string()),
-            Meaning::FollowerInfo => (Key::FollowCauseLastPromise, last_word(&message.label)),
-            Meaning::LeaderInfo => (Key::FollowCauseEpoch, last_word(&message.label)),
-            Meaning::AckEpoch => (Key::FollowCausePromise, last_word(&message.label)),
+            Meaning::FollowerInfo => (Key::FollowCauseLastPromise, self.number(message)),
+            Meaning::LeaderInfo => (Key::FollowCauseEpoch, self.number(message)),
+            Meaning::AckEpoch => (Key::FollowCausePromise, self.number(message)),
             Meaning::Sync(_) => (Key::FollowCauseSync, message.kind.to_string()),
             Meaning::NewLeader => (Key::FollowCauseComplete, String::new()),
             Meaning::AckHistory => (Key::FollowCauseStored, String::new()),
             Meaning::UpToDate => (Key::FollowCauseServe, String::new()),
             Meaning::Response | Meaning::Other => (Key::FollowCauseOther, message.kind.to_string()),
         };
-        self.texts.fill(key, &[("from", &name(message.from)), ("to", &name(message.to)), ("what", &what)])
+        self.texts.fill(key, &[("from", &name(sent.from)), ("to", &name(sent.to)), ("what", &what)])
     }
 
     fn change(self, change: &Change, place: Place) -> String {
@@ -177,25 +195,23 @@ impl Wording<'_> {
     }
 
     /// The text on a message.
-    pub fn label(self, meaning: Meaning, kind: &str, label: &str) -> String {
-        let (key, what) = match meaning {
+    pub fn label(self, message: &Message) -> String {
+        let (key, what) = match Meaning::of(message) {
             Meaning::Response => (Key::FollowLabelResponse, String::new()),
-            Meaning::Write | Meaning::Read => return request(kind, label),
-            _ if !self.is_zookeeper() => {
-                return format!("{kind} {}", responses::label(self.texts, label)).trim_end().into();
-            }
-            Meaning::Request => (Key::FollowLabelForwarded, label.into()),
+            Meaning::Write | Meaning::Read => return self.request(message),
+            _ if !self.is_zookeeper() => return messages::message(self.texts, message),
+            Meaning::Request => (Key::FollowLabelForwarded, messages::subject(self.texts, &message.subject)),
             Meaning::Proposal(zxid) => (Key::FollowLabelProposal, self.write(zxid)),
             Meaning::Ack(zxid) => (Key::FollowLabelAck, self.write(zxid)),
             Meaning::Commit(zxid) => (Key::FollowLabelCommit, self.write(zxid)),
             Meaning::Vote(candidate) => (Key::FollowLabelVote, candidate.to_string()),
-            Meaning::FollowerInfo => (Key::FollowLabelLastPromise, last_word(label)),
-            Meaning::LeaderInfo => (Key::FollowLabelEpoch, last_word(label)),
-            Meaning::AckEpoch => (Key::FollowLabelPromise, last_word(label)),
+            Meaning::FollowerInfo => (Key::FollowLabelLastPromise, self.number(message)),
+            Meaning::LeaderInfo => (Key::FollowLabelEpoch, self.number(message)),
+            Meaning::AckEpoch => (Key::FollowLabelPromise, self.number(message)),
             Meaning::NewLeader => (Key::FollowLabelComplete, String::new()),
             Meaning::AckHistory => (Key::FollowLabelStored, String::new()),
             Meaning::UpToDate => (Key::FollowLabelServe, String::new()),
-            Meaning::Sync(_) | Meaning::Other => return kind.into(),
+            Meaning::Sync(_) | Meaning::Other => return message.kind.to_string(),
         };
         self.texts.fill(key, &[("what", &what)])
     }
@@ -266,12 +282,13 @@ impl Wording<'_> {
         let (text, why) = match harm {
             Harm::Chosen(_) => return None,
             Harm::Committed { write, on_disk, .. } => (
-                t.fill(Key::HarmCommitted, &[("write", write)]),
+                t.fill(Key::HarmCommitted, &[("write", &messages::transaction(t, write))]),
                 t.fill(Key::HarmCommittedWhy, &[("n", &on_disk.len())]),
             ),
-            Harm::Lost { write, leader } => {
-                (t.fill(Key::HarmLost, &[("leader", leader)]), t.fill(Key::HarmLostWhy, &[("write", write)]))
-            }
+            Harm::Lost { write, leader } => (
+                t.fill(Key::HarmLost, &[("leader", leader)]),
+                t.fill(Key::HarmLostWhy, &[("write", &messages::transaction(t, write))]),
+            ),
             Harm::Escaped => (t.t(Key::HarmEscaped), t.t(Key::HarmEscapedWhy)),
         };
         Some(Caption { text, why })
@@ -284,13 +301,4 @@ pub fn name(place: Place) -> String {
         Place::Server(id) => id.to_string(),
         Place::Client(id) => id.to_string(),
     }
-}
-
-fn last_word(label: &str) -> String {
-    label.rsplit(' ').next().unwrap_or_default().into()
-}
-
-/// A request as it was typed: `set /x 2`. The other protocols have only one kind.
-fn request(kind: &str, label: &str) -> String {
-    format!("{} {}", if kind == "write" { "set" } else { kind }, label.replacen('=', " ", 1))
 }

@@ -2,7 +2,7 @@
 
 use crate::texts::Key;
 use zebu_core::id::ServerId;
-use zebu_core::sim::view::{DisplayState, WorldView, ZnodeView};
+use zebu_core::typed::view::{DisplayState, WorldView, ZnodeView};
 
 /// The values that are offered, in turn.
 pub const VALUES: [&str; 4] = ["apple", "pear", "plum", "fig"];

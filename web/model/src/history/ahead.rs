@@ -2,11 +2,10 @@
 
 use crate::history::driver::{Driver, Moved};
 use crate::history::load::without_routine;
-use crate::history::messages::is_heartbeat;
 use std::collections::VecDeque;
 use zebu_core::collections::BTreeSet;
 use zebu_core::scenario::RunAction;
-use zebu_core::sim::trace::{TraceEvent, TraceRecord};
+use zebu_core::typed::trace::{TraceEvent, TraceRecord};
 
 pub struct Ahead {
     driver: Driver,
@@ -62,7 +61,7 @@ impl Ahead {
 pub(super) fn listen(visible_messages: &mut BTreeSet<u64>, records: &[TraceRecord]) {
     for record in records {
         match &record.event {
-            TraceEvent::Sent { id, kind, .. } if !is_heartbeat(kind) => {
+            TraceEvent::Sent { id, message, .. } if !message.kind.is_ping() => {
                 visible_messages.insert(*id);
             }
             TraceEvent::Delivered { id, .. } | TraceEvent::Lost { id, .. } => {

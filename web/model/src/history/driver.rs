@@ -8,10 +8,11 @@ use zebu_core::scenario::RunAction;
 use zebu_core::scenario::{Moves, Player, Progress, Run, RunStep, Setup};
 use zebu_core::sim::command::Command;
 use zebu_core::sim::timed_fault::{FaultChange, TimedFaultError};
-use zebu_core::sim::trace::TraceRecord;
 use zebu_core::sim::{self, CommandError, WorldSpec};
 use zebu_core::stream::Mirror;
 use zebu_core::time::Instant;
+use zebu_core::typed::released;
+use zebu_core::typed::trace::TraceRecord;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Moved {
@@ -40,7 +41,7 @@ pub enum ScenarioOutcome {
 /// A world, with the scenario that drives it, if there is one.
 #[derive(Clone)]
 pub struct Driver {
-    player: Mover,
+    player: Source,
     outcome: Option<ScenarioOutcome>,
     begins: bool,
     is_past_end: bool,
@@ -49,7 +50,7 @@ pub struct Driver {
 }
 
 #[derive(Clone)]
-enum Mover {
+enum Source {
     Free(Box<AnyWorld>),
     Scenario(Box<Player>),
     Recording(Box<Player>),
@@ -57,7 +58,7 @@ enum Mover {
 }
 
 impl Driver {
-    fn new(player: Mover) -> Driver {
+    fn new(player: Source) -> Driver {
         Driver { player, outcome: None, begins: false, is_past_end: false, is_interrupted: false, referee: None }
     }
 
@@ -68,32 +69,32 @@ impl Driver {
 
     /// Like [`Driver::free`], with any setup.
     pub fn of(setup: &Setup) -> Driver {
-        Driver::new(Mover::Free(Box::new(setup.world())))
+        Driver::new(Source::Free(Box::new(setup.world())))
     }
 
     /// Like [`Driver::free`], for a world that exists already.
     pub fn simulating(world: sim::World) -> Driver {
-        Driver::new(Mover::Free(Box::new(AnyWorld::ZooKeeper(Box::new(world)))))
+        Driver::new(Source::Free(Box::new(AnyWorld::ZooKeeper(Box::new(world)))))
     }
 
     /// Real servers.
     pub fn real(world: Box<dyn RealWorld>) -> Driver {
-        Driver::new(Mover::Real(world))
+        Driver::new(Source::Real(world))
     }
 
     /// What the servers have reported, if they are real.
     pub fn mirror(&self) -> Option<&Mirror> {
-        if let Mover::Real(world) = &self.player { Some(world.mirror()) } else { None }
+        if let Source::Real(world) = &self.player { Some(world.mirror()) } else { None }
     }
 
     pub fn playing(run: Run) -> Driver {
         let begins = run.steps().first().is_some_and(|step| step.note.is_some());
-        Driver { begins, ..Driver::new(Mover::Scenario(Box::new(Player::of(run)))) }
+        Driver { begins, ..Driver::new(Source::Scenario(Box::new(Player::of(run)))) }
     }
 
     /// A script that plays like free mode: it has no passages and no outcome.
     pub fn recording(script: Player) -> Driver {
-        Driver::new(Mover::Recording(Box::new(script)))
+        Driver::new(Source::Recording(Box::new(script)))
     }
 
     /// The same run as a puzzle, if there is a referee.
@@ -112,16 +113,16 @@ impl Driver {
 
     pub fn world(&self) -> &dyn World {
         match &self.player {
-            Mover::Free(world) => &**world,
-            Mover::Real(world) => &**world,
-            Mover::Scenario(player) | Mover::Recording(player) => player.world(),
+            Source::Free(world) => &**world,
+            Source::Real(world) => &**world,
+            Source::Scenario(player) | Source::Recording(player) => player.world(),
         }
     }
 
     pub fn scenario(&self) -> Option<&Run> {
         match &self.player {
-            Mover::Free(_) | Mover::Recording(_) | Mover::Real(_) => None,
-            Mover::Scenario(player) => Some(player.run()),
+            Source::Free(_) | Source::Recording(_) | Source::Real(_) => None,
+            Source::Scenario(player) => Some(player.run()),
         }
     }
 
@@ -148,7 +149,7 @@ impl Driver {
 
     /// The step with the explanation of the current passage.
     pub fn current_step(&self) -> Option<(usize, &RunStep)> {
-        let Mover::Scenario(player) = &self.player else { return None };
+        let Source::Scenario(player) = &self.player else { return None };
         let steps = player.run().steps();
         steps.iter().enumerate().take(player.position() + 1).rev().find(|(_, s)| s.note.is_some())
     }
@@ -156,7 +157,7 @@ impl Driver {
     /// One event, or one step of the scenario that needs none; `None` when nothing will ever happen again.
     pub fn advance(&mut self) -> Option<Moved> {
         let moved = self.move_world()?;
-        if let (Some(referee), Mover::Scenario(player)) = (&mut self.referee, &self.player) {
+        if let (Some(referee), Source::Scenario(player)) = (&mut self.referee, &self.player) {
             referee.after_event(player.world(), matches!(self.outcome, Some(ScenarioOutcome::Met { .. })));
         }
         Some(moved)
@@ -164,9 +165,9 @@ impl Driver {
 
     fn move_world(&mut self) -> Option<Moved> {
         let world = match &mut self.player {
-            Mover::Real(world) => return world.advance().map(|quiet| Moved { quiet, starts_step: false }),
-            Mover::Free(world) => world.as_mut(),
-            Mover::Recording(player) => {
+            Source::Real(world) => return world.advance().map(|quiet| Moved { quiet, starts_step: false }),
+            Source::Free(world) => world.as_mut(),
+            Source::Recording(player) => {
                 return match player.advance() {
                     Ok(Progress::Event(stepped)) => Some(Moved { quiet: stepped.quiet, starts_step: false }),
                     Ok(Progress::StepDone(_)) => Some(Moved { quiet: true, starts_step: false }),
@@ -174,8 +175,8 @@ impl Driver {
                     Ok(Progress::Finished) | Err(_) => None,
                 };
             }
-            Mover::Scenario(player) if self.outcome.is_some() => player.world_mut(),
-            Mover::Scenario(player) => {
+            Source::Scenario(player) if self.outcome.is_some() => player.world_mut(),
+            Source::Scenario(player) => {
                 match player.advance() {
                     Ok(Progress::Event(stepped)) => {
                         self.begins &= player.position() == 0 && player.world().now() == Instant(0);
@@ -209,11 +210,11 @@ impl Driver {
     /// As [`AnyWorld::command`].
     pub fn command(&mut self, command: &Command) -> Result<(), CommandError> {
         match &mut self.player {
-            Mover::Real(_) => Err(CommandError::NotInThisProtocol),
-            Mover::Free(world) => world.command(command),
-            Mover::Recording(player) => player.world_mut().command(command),
-            Mover::Scenario(player) => {
-                let judged = self.referee.as_mut().map(|referee| (referee, player.world().view()));
+            Source::Real(_) => Err(CommandError::NotInThisProtocol),
+            Source::Free(world) => world.command(command),
+            Source::Recording(player) => player.world_mut().command(command),
+            Source::Scenario(player) => {
+                let judged = self.referee.as_mut().map(|referee| (referee, World::view(player.world())));
                 player.world_mut().command(command)?;
                 if let Some((referee, before)) = judged {
                     referee.after_command(command, before, player.world());
@@ -231,14 +232,14 @@ impl Driver {
     /// As [`AnyWorld::change_faults`]. Real servers and puzzles have no timed faults.
     pub fn fault_command(&mut self, command: &FaultChange) -> Result<(), TimedFaultError> {
         match &mut self.player {
-            Mover::Free(world) => world.change_faults(command),
-            Mover::Recording(player) => player.world_mut().change_faults(command),
-            Mover::Scenario(player) if self.referee.is_none() => {
+            Source::Free(world) => world.change_faults(command),
+            Source::Recording(player) => player.world_mut().change_faults(command),
+            Source::Scenario(player) if self.referee.is_none() => {
                 player.world_mut().change_faults(command)?;
                 self.is_interrupted |= self.outcome.is_none();
                 Ok(())
             }
-            Mover::Scenario(_) | Mover::Real(_) => Err(TimedFaultError::OtherProtocol),
+            Source::Scenario(_) | Source::Real(_) => Err(TimedFaultError::OtherProtocol),
         }
     }
 
@@ -253,16 +254,16 @@ impl Driver {
     /// What happened since this was last called.
     pub fn trace(&mut self) -> Vec<TraceRecord> {
         match &mut self.player {
-            Mover::Real(world) => world.trace(),
-            Mover::Free(world) => world.trace(),
-            Mover::Scenario(player) | Mover::Recording(player) => player.trace(),
+            Source::Real(world) => world.trace(),
+            Source::Free(world) => world.typed_trace(),
+            Source::Scenario(player) | Source::Recording(player) => player.typed_trace(),
         }
     }
 }
 
 impl Moves for Driver {
-    fn make_move(&mut self) -> Option<Vec<TraceRecord>> {
-        self.advance().map(|_| self.trace())
+    fn make_move(&mut self) -> Option<Vec<sim::trace::TraceRecord>> {
+        self.advance().map(|_| released(self.trace()))
     }
 
     fn now(&self) -> Instant {

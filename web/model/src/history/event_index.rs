@@ -8,9 +8,9 @@ use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::protocol_event::{PhaseName, ProtocolEvent};
-use zebu_core::sim::trace::{TraceEvent, TraceRecord};
-use zebu_core::sim::view::protocol::Stage;
 use zebu_core::time::Instant;
+use zebu_core::typed::trace::{TraceEvent, TraceRecord};
+use zebu_core::typed::view::protocol::Stage;
 use zebu_core::wire::notification::ServerState;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -249,7 +249,8 @@ fn band(event: &TraceEvent, from: u64) -> Option<(ServerId, Band)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::sim::view::protocol::{ProtocolStep, StepKind};
+    use zebu_core::typed::step::{ProtocolStep, StepId, StepValue};
+    use zebu_core::typed::view::protocol::StepKind;
 
     fn record(event: TraceEvent) -> TraceRecord {
         TraceRecord { at: Instant(5), event_number: 1, event }
@@ -302,18 +303,23 @@ mod tests {
     #[test]
     fn compared_protocols_have_bands_of_their_own_stages() {
         let mut h = History::default();
-        let turn = |kind, id: &str| {
-            let what = ProtocolStep { kind, id: id.into(), value: String::new(), by: Vec::new() };
+        let first_of = |epoch| StepId::Zxid(zebu_core::id::Zxid::new(Epoch(epoch), 1));
+        let turn = |kind, id| {
+            let what = ProtocolStep { kind, raft: None, id, value: StepValue::Nothing, by: Vec::new() };
             record(TraceEvent::ProtocolStep { server: ServerId(1), what })
         };
-        for (i, r) in [turn(StepKind::Begins, "2:1"), turn(StepKind::AsksPeers, ""), turn(StepKind::DecidesCommit, "")]
-            .iter()
-            .enumerate()
+        for (i, r) in [
+            turn(StepKind::Begins, first_of(2)),
+            turn(StepKind::AsksPeers, StepId::Nothing),
+            turn(StepKind::DecidesCommit, StepId::Nothing),
+        ]
+        .iter()
+        .enumerate()
         {
             h.record_event(false, std::slice::from_ref(r), i as u64 + 1);
         }
-        h.record_event(false, &[turn(StepKind::VotesYes, "1:1")], 4);
-        h.record_event(false, &[turn(StepKind::Aborts, "2:1")], 5);
+        h.record_event(false, &[turn(StepKind::VotesYes, first_of(1))], 4);
+        h.record_event(false, &[turn(StepKind::Aborts, first_of(2))], 5);
         let seen: Vec<_> = h.bands()[&ServerId(1)].iter().map(|b| (b.from, b.doing, b.epoch)).collect();
         let bound = (4, Activity::Model(Stage::Prepared), Epoch(1));
         let (collecting, committed) = (Activity::Model(Stage::Collecting), Activity::Model(Stage::Committed));

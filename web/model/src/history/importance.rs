@@ -6,8 +6,8 @@ use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
 use zebu_core::recipe::Event;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::fault::Fault;
-use zebu_core::sim::trace::{SessionChange, TraceEvent};
-use zebu_core::sim::view::protocol::StepKind;
+use zebu_core::typed::trace::{SessionChange, TraceEvent};
+use zebu_core::typed::view::protocol::StepKind;
 
 /// How important an event is to a viewer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -63,7 +63,9 @@ pub fn importance(event: &TraceEvent) -> Importance {
         TraceEvent::Stopped { .. } | TraceEvent::Halted { .. } | TraceEvent::Violation { .. } => Importance::Highlight,
         TraceEvent::ProtocolStep { what, .. } => step_importance(what.kind),
         TraceEvent::ProtocolViolation { .. } => Importance::Highlight,
-        TraceEvent::SnapshotRefused { .. } | TraceEvent::Failure { .. } => Importance::Highlight,
+        TraceEvent::SnapshotRefused { .. } | TraceEvent::Failure { .. } | TraceEvent::Stream { .. } => {
+            Importance::Highlight
+        }
         TraceEvent::Started { .. } => Importance::Step,
         TraceEvent::Paused { .. } | TraceEvent::Resumed { .. } => Importance::Highlight,
         TraceEvent::Asked { .. } | TraceEvent::WatchFired { .. } | TraceEvent::Caught { .. } => Importance::Turn,

@@ -2,7 +2,8 @@
 
 use crate::world::World;
 use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::sim::trace::{TraceEvent, TraceRecord};
+use zebu_core::typed::message::MessageKind;
+use zebu_core::typed::trace::{TraceEvent, TraceRecord};
 
 /// Whether a world has a steady load.
 pub fn has_load(world: &dyn World) -> bool {
@@ -25,8 +26,9 @@ pub(super) fn is_routine(event: &TraceEvent) -> bool {
 }
 
 /// Whether every write sends messages of this kind.
-pub fn is_routine_message(kind: &str) -> bool {
-    matches!(kind, "REQUEST" | "PROPOSAL" | "ACK" | "COMMIT" | "INFORM" | "REVALIDATE")
+pub fn is_routine_message(kind: MessageKind) -> bool {
+    use MessageKind::{Ack, Commit, Inform, Proposal, Request, Revalidate};
+    matches!(kind, Request | Proposal | Ack | Commit | Inform | Revalidate)
 }
 
 /// The records that playback may wait for.

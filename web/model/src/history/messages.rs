@@ -1,13 +1,15 @@
 //! Every message of a run from sending to arrival, statistics, and causes and effects. It is written once, with the
 //! history; going back in time only reads it.
 
+use crate::history::causes::{Arrival, Causes, Trigger};
 use std::collections::VecDeque;
-use std::rc::Rc;
+use std::sync::Arc;
 use zebu_core::collections::{BTreeMap, order};
 use zebu_core::sim::command::ClientId;
-use zebu_core::sim::trace::{TraceEvent, TraceRecord};
-use zebu_core::sim::view::Place;
 use zebu_core::time::Instant;
+use zebu_core::typed::message::{Message, Operation};
+use zebu_core::typed::trace::{TraceEvent, TraceRecord};
+use zebu_core::typed::view::Place;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
@@ -24,9 +26,8 @@ pub struct SentMessage {
     pub id: u64,
     pub from: Place,
     pub to: Place,
-    pub kind: Rc<str>,
-    /// Its key field.
-    pub label: Rc<str>,
+    pub message: Arc<Message>,
+    pub cause: Trigger,
     /// The moment of the run at which it left.
     pub sent: u64,
     /// How it ended; `None` while it is under way.
@@ -142,8 +143,8 @@ pub struct Flow {
     open: BTreeMap<u64, usize>,
     counts: Vec<(u64, Counts)>,
     writes: Vec<Write>,
-    asked: BTreeMap<ClientId, VecDeque<(u64, Instant, String)>>,
-    names: BTreeMap<String, Rc<str>>,
+    asked: BTreeMap<ClientId, VecDeque<(u64, Instant, Arc<str>)>>,
+    causes: Causes,
 }
 
 impl Flow {
@@ -151,17 +152,26 @@ impl Flow {
     pub fn take(&mut self, record: &TraceRecord, moment: u64) {
         let before = self.counts.last().map_or(Counts::default(), |(_, c)| *c);
         let mut counts = before;
+        self.causes.observe(&record.event, moment);
         match &record.event {
-            TraceEvent::Sent { id, from, to, kind, label } => {
+            TraceEvent::Sent { id, from, to, message } => {
                 counts.sent += 1;
-                if is_heartbeat(kind) {
+                if message.kind.is_ping() {
                     counts.heartbeats += 1;
                 } else {
-                    let kind = self.name(kind);
-                    let label = self.name(label);
+                    let arrived = self.messages.iter().rev().filter(|earlier| earlier.delivered().is_some());
+                    let arrivals = arrived.map(|earlier| Arrival {
+                        id: earlier.id,
+                        from: earlier.from,
+                        to: earlier.to,
+                        message: &earlier.message,
+                    });
+                    let cause = self.causes.of(*from, *to, message, arrivals);
+                    let message = message.clone();
+
                     self.open.insert(*id, self.messages.len());
                     let (from, to) = (*from, *to);
-                    self.messages.push(SentMessage { id: *id, from, to, kind, label, sent: moment, end: None });
+                    self.messages.push(SentMessage { id: *id, from, to, message, cause, sent: moment, end: None });
                 }
             }
             TraceEvent::Delivered { id, .. } => {
@@ -176,20 +186,20 @@ impl Flow {
                 counts.syncs += 1;
                 counts.records += records;
             }
-            TraceEvent::Asked { client, line, .. } => {
-                self.asked.entry(*client).or_default().push_back((moment, record.at, line.clone()));
+            TraceEvent::Asked { client, request, .. } => {
+                self.asked.entry(*client).or_default().push_back((moment, record.at, request.line.clone()));
             }
-            TraceEvent::Answered { client, line, error, .. } => {
+            TraceEvent::Answered { client, request, error, .. } => {
                 let asked = self.asked.entry(*client).or_default();
-                let place = asked.iter().position(|(_, _, l)| l == line);
+                let place = asked.iter().position(|(_, _, line)| *line == request.line);
                 if let Some((_, at, line)) = place.and_then(|i| asked.remove(i))
                     && error.is_none()
-                    && is_write(&line)
+                    && request.operation().is_some_and(Operation::is_write)
                 {
                     let micros = record.at.0.saturating_sub(at.0);
                     counts.writes += 1;
                     counts.waited += micros;
-                    self.writes.push(Write { moment, client: *client, line, micros });
+                    self.writes.push(Write { moment, client: *client, line: line.to_string(), micros });
                 }
             }
             _ => {}
@@ -202,18 +212,6 @@ impl Flow {
         }
     }
 
-    /// Stores each repeated text only once.
-    fn name(&mut self, text: &str) -> Rc<str> {
-        if let Some(known) = self.names.get(text) {
-            return known.clone();
-        }
-        let name: Rc<str> = Rc::from(text);
-        if self.names.len() < 4096 {
-            self.names.insert(text.to_string(), name.clone());
-        }
-        name
-    }
-
     fn ended(&mut self, id: u64, end: End) {
         if let Some(message) = self.open.remove(&id).and_then(|i| self.messages.get_mut(i)) {
             message.end = Some(end);
@@ -221,7 +219,7 @@ impl Flow {
     }
 
     pub fn bytes(&self) -> usize {
-        let (message, count) = (size_of::<SentMessage>() + 40, size_of::<(u64, Counts)>());
+        let (message, count) = (size_of::<SentMessage>() + size_of::<Message>() + 40, size_of::<(u64, Counts)>());
         self.messages.len() * message + self.counts.len() * count + self.writes.len() * (size_of::<Write>() + 32)
     }
 
@@ -286,11 +284,6 @@ impl Flow {
     }
 }
 
-fn is_write(line: &str) -> bool {
-    let verb = line.split_whitespace().next().unwrap_or("");
-    matches!(verb, "create" | "set" | "delete" | "multi" | "setAcl")
-}
-
 /// Where something happened, if it happened somewhere.
 pub fn place_of(event: &TraceEvent) -> Option<Place> {
     Some(match event {
@@ -314,39 +307,16 @@ pub fn place_of(event: &TraceEvent) -> Option<Place> {
     })
 }
 
-/// Whether a message of this kind only says "I am here".
-pub fn is_heartbeat(kind: &str) -> bool {
-    matches!(kind, "PING" | "PONG" | "ping" | "pong")
-}
-
-/// A label for people. An observer asks for the leader with a vote for nobody, whose id and zxid are the lowest numbers.
-pub fn readable(label: &str) -> &str {
-    if label.split(' ').next().and_then(|id| id.parse().ok()) == Some(zebu_core::id::ServerId::NONE.0) {
-        ""
-    } else {
-        label
-    }
-}
-
-/// A long label with only the last name of its path, without its value: the front of a path says least.
-pub fn last_name(label: &str) -> String {
-    match label.split_once('/') {
-        Some((front, path)) => {
-            let path = path.split(['=', ' ']).next().unwrap_or_default();
-            match path.rsplit_once('/') {
-                Some((_, name)) => format!("{front}…/{name}"),
-                None => label.into(),
-            }
-        }
-        None => label.into(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use zebu_core::id::ServerId;
-    use zebu_core::sim::trace::LossReason;
+    use zebu_core::typed::message::{ClientRequest, ClientResponse, MessageKind, Subject};
+    use zebu_core::typed::trace::LossReason;
+
+    fn bare(kind: MessageKind) -> Arc<Message> {
+        Arc::new(Message::new(kind, Subject::Nothing))
+    }
 
     fn s(id: i64) -> Place {
         Place::Server(ServerId(id))
@@ -357,12 +327,12 @@ mod tests {
     }
 
     fn sent(flow: &mut Flow, moment: u64, id: u64, from: Place, to: Place) {
-        let event = TraceEvent::Sent { id, from, to, kind: "ACK".into(), label: "1:1".into() };
+        let event = TraceEvent::Sent { id, from, to, message: bare(MessageKind::Ack) };
         flow.take(&record(moment, event), moment);
     }
 
     fn arrived(flow: &mut Flow, moment: u64, id: u64, from: Place, to: Place) {
-        let event = TraceEvent::Delivered { id, from, to, kind: "ACK".into(), label: "1:1".into() };
+        let event = TraceEvent::Delivered { id, from, to, message: bare(MessageKind::Ack) };
         flow.take(&record(moment, event), moment);
     }
 
@@ -411,14 +381,14 @@ mod tests {
     fn counts_are_those_of_the_records() {
         let mut f = chain();
         let lost =
-            TraceEvent::Lost { id: 77, from: s(1), to: s(2), kind: "PING".into(), why: LossReason::ReceiverDown };
+            TraceEvent::Lost { id: 77, from: s(1), to: s(2), kind: MessageKind::Ping, why: LossReason::ReceiverDown };
         f.take(&record(10, lost), 10);
         f.take(&record(11, TraceEvent::Synced { server: ServerId(1), upto: zebu_core::id::Zxid(3), records: 4 }), 11);
         let client = ClientId(0);
-        let line = "create /x 1".to_string();
-        f.take(&record(1000, TraceEvent::Asked { client, server: None, line: line.clone() }), 12);
-        let answer = String::new();
-        f.take(&record(4500, TraceEvent::Answered { client, line, answer, error: None, zxid: None }), 13);
+        let request = ClientRequest::reported("create /x 1");
+        f.take(&record(1000, TraceEvent::Asked { client, server: None, request: request.clone() }), 12);
+        let response = Arc::new(ClientResponse::reported(&request, "/x", false));
+        f.take(&record(4500, TraceEvent::Answered { client, request, response, error: None, zxid: None }), 13);
         assert_eq!((f.counts(4).sent, f.counts(4).delivered), (3, 1));
         let end = f.counts(13);
         assert_eq!((end.sent, end.delivered, end.lost, end.syncs, end.records), (4, 4, 1, 1, 4));

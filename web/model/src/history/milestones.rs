@@ -3,7 +3,7 @@
 use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::sim::trace::{TraceEvent, TraceRecord};
+use zebu_core::typed::trace::{TraceEvent, TraceRecord};
 
 /// An important event of the protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

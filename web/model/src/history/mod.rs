@@ -3,6 +3,9 @@
 pub mod ahead;
 pub mod branch_diff;
 pub mod branches;
+#[cfg(test)]
+mod cause_tests;
+pub mod causes;
 pub mod driver;
 pub mod event_index;
 pub mod importance;

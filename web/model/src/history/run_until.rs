@@ -6,9 +6,9 @@ use crate::history::milestones::{Milestone, milestones};
 use crate::history::timeline::{StepResult, Timeline};
 use crate::puzzle::referee::Verdict;
 use zebu_core::id::{Epoch, ServerId, Zxid};
-use zebu_core::sim::trace::TraceEvent;
-use zebu_core::sim::view::DisplayState;
 use zebu_core::time::Instant;
+use zebu_core::typed::trace::TraceEvent;
+use zebu_core::typed::view::DisplayState;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Goal {
@@ -200,7 +200,7 @@ mod tests {
         for answered in 1..=3 {
             assert_eq!(go(&mut t, Goal::Reply), RunResult::Reached(Vec::new()));
             let transcript = &t.world().view().clients[0].transcript;
-            assert_eq!(transcript.iter().filter(|t| t.answer.is_some()).count(), answered);
+            assert_eq!(transcript.iter().filter(|t| !t.is_pending()).count(), answered);
         }
     }
 

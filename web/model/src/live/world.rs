@@ -1,23 +1,25 @@
 //! Plays a capture step by step.
 
 use crate::live::capture::Capture;
-use crate::texts::Key;
 use crate::world::{RealWorld, World};
 use std::cell::RefCell;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 use zebu_core::config::Ensemble;
 use zebu_core::error::ZkError;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::WorldSpec;
-use zebu_core::sim::label::Labels;
 use zebu_core::sim::spec::Span;
-use zebu_core::sim::trace::{TraceEvent, TraceRecord};
-use zebu_core::sim::view::{Flight, Place, WorldView};
-use zebu_core::stream::{Flights, InFlight, Item, Mirror, Presence, ServerMessage};
+use zebu_core::stream::{Flights, InFlight, Item, Mirror, Presence};
 use zebu_core::time::Instant;
 use zebu_core::tree::Tree;
+use zebu_core::typed::message::{ClientRequest, ClientResponse};
+use zebu_core::typed::trace::StreamNotice;
+use zebu_core::typed::trace::{TraceEvent, TraceRecord};
+use zebu_core::typed::view::TransactionCache;
+use zebu_core::typed::view::{Flight, Place, WorldView};
 
 /// Playback is paced for messages that take about this long, as in a data centre.
 const LATENCY: Span = Span { min_us: 400, max_us: 400 };
@@ -56,8 +58,7 @@ impl CapturedWorld {
     /// The event for an item. `message` is the id of its message, if it has one.
     fn event(&self, server: ServerId, item: &Item, message: Option<u64>) -> Option<TraceEvent> {
         let here = Place::Server(server);
-        // See `texts::captions`.
-        let about_stream = |key: Key| TraceEvent::Failure { what: format!("{key} {server}") };
+        let about_stream = |what| TraceEvent::Stream { server, what };
         let is_paused = self.mirror.server(server).is_some_and(|server| server.is_paused);
         let was_busy = self.mirror.server(server).is_some_and(|server| server.is_running && server.is_summarising);
         Some(match item {
@@ -66,39 +67,36 @@ impl CapturedWorld {
             Item::Halted(why) => TraceEvent::Halted { server, why: why.clone() },
             Item::Paused(true) => TraceEvent::Paused { server },
             Item::Paused(false) | Item::Silent(false) if is_paused => TraceEvent::Resumed { server },
-            Item::Silent(true) if !is_paused => about_stream(Key::LiveEvSilent),
-            Item::Summarising(true) => about_stream(Key::LiveEvFlow),
-            Item::Summarising(false) if was_busy => about_stream(Key::LiveEvCalm),
+            Item::Silent(true) if !is_paused => about_stream(StreamNotice::Silent),
+            Item::Summarising(true) => about_stream(StreamNotice::Summarising),
+            Item::Summarising(false) if was_busy => about_stream(StreamNotice::Complete),
             Item::Summarising(false) => return None,
-            Item::Gap => about_stream(Key::LiveEvGap),
+            Item::Gap => about_stream(StreamNotice::Gap),
             Item::Event(what) => TraceEvent::Note { server, what: what.clone() },
             Item::Serving(epoch) => TraceEvent::Serving { server, epoch: *epoch },
-            Item::Sent(ServerMessage { peer, kind, label, .. }) => TraceEvent::Sent {
+            Item::Sent(reported) => TraceEvent::Sent {
                 id: message?,
                 from: here,
-                to: Place::Server(*peer),
-                kind: kind.clone(),
-                label: label.clone(),
+                to: Place::Server(reported.peer),
+                message: Arc::new(reported.typed()),
             },
-            Item::Received(ServerMessage { peer, kind, label, .. }) => TraceEvent::Delivered {
+            Item::Received(reported) => TraceEvent::Delivered {
                 id: message?,
-                from: Place::Server(*peer),
+                from: Place::Server(reported.peer),
                 to: here,
-                kind: kind.clone(),
-                label: label.clone(),
+                message: Arc::new(reported.typed()),
             },
             Item::Synced { upto, records } => TraceEvent::Synced { server, upto: *upto, records: *records },
             Item::Links { command, .. } => TraceEvent::Command { command: serde_json::from_str(command).ok()? },
             Item::Asked { client, server, line } => {
-                TraceEvent::Asked { client: *client, server: *server, line: line.clone() }
+                TraceEvent::Asked { client: *client, server: *server, request: ClientRequest::reported(line) }
             }
-            Item::Answered { client, line, answer, error, zxid } => TraceEvent::Answered {
-                client: *client,
-                line: line.clone(),
-                answer: answer.clone(),
-                error: error.and_then(ZkError::from_code),
-                zxid: *zxid,
-            },
+            Item::Answered { client, line, answer, error, zxid } => {
+                let request = ClientRequest::reported(line);
+                let response = Arc::new(ClientResponse::reported(&request, answer, error.is_some()));
+                let error = error.and_then(ZkError::from_code);
+                TraceEvent::Answered { client: *client, request, response, error, zxid: *zxid }
+            }
             Item::State(_)
             | Item::Summary(_)
             | Item::Paused(false)
@@ -114,10 +112,12 @@ impl CapturedWorld {
     fn flight(&self, InFlight { id, from, sent, message }: &InFlight) -> Option<Flight> {
         let lost = self.mirror.cut.contains(&(*from, message.peer));
         let due = if lost { *sent + LOST_AFTER } else { self.capture.borrow().arrival(*id)? };
-        let ServerMessage { peer, kind, label, epoch, reply, heartbeat } =
-            (due >= self.now()).then(|| message.clone())?;
-        let (from, to) = (Place::Server(*from), Place::Server(peer));
-        Some(Flight { id: *id, from, to, kind, label, epoch, reply, heartbeat, sent: *sent, due, lost })
+        if due < self.now() {
+            return None;
+        }
+
+        let (from, to) = (Place::Server(*from), Place::Server(message.peer));
+        Some(Flight { id: *id, from, to, message: Arc::new(message.typed()), sent: *sent, due, lost })
     }
 }
 
@@ -192,8 +192,8 @@ impl World for CapturedWorld {
         self.mirror.known_leader().map(|(id, _)| id)
     }
 
-    fn view_with(&self, flights: Vec<Flight>, labels: &mut Labels) -> WorldView {
-        self.mirror.view(self.played as u64, flights, labels)
+    fn view_with(&self, flights: Vec<Flight>, cache: &mut TransactionCache) -> WorldView {
+        self.mirror.typed_view(self.played as u64, flights, cache)
     }
 
     fn flights_from(&self, _: Vec<Flight>) -> Vec<Flight> {

@@ -1,8 +1,9 @@
 //! The legend: it explains exactly the signs that are in the picture now.
 
 use crate::drawing::{Drawing, Group};
-use zebu_core::collections::BTreeSet;
-use zebu_core::sim::view::Flight;
+use zebu_core::collections::order;
+use zebu_core::typed::message::MessageKind;
+use zebu_core::typed::view::Flight;
 
 /// The name of each sign, and the style classes of a group that shows it. Its text is `legend.NAME`.
 const SIGNS: [(&str, &[&str]); 22] = [
@@ -34,7 +35,7 @@ const SIGNS: [(&str, &[&str]); 22] = [
 pub struct Legend {
     pub signs: Vec<&'static str>,
     /// The types of the messages between servers.
-    pub kinds: BTreeSet<String>,
+    pub kinds: Vec<MessageKind>,
 }
 
 impl Legend {
@@ -42,15 +43,17 @@ impl Legend {
         let drawn = SIGNS.iter().filter(|(_, classes)| shows(&drawing.root, classes));
         let mut signs: Vec<_> = drawn.map(|(name, _)| *name).collect();
 
-        let loud = || flights.iter().filter(|flight| !flight.heartbeat);
-        signs.extend(loud().any(|flight| !flight.reply).then_some("request"));
-        signs.extend(loud().any(|flight| flight.reply).then_some("reply"));
-        signs.extend(flights.iter().any(|flight| flight.heartbeat).then_some("heartbeat"));
+        let without_heartbeats = || flights.iter().filter(|flight| !flight.message.is_heartbeat);
+        signs.extend(without_heartbeats().any(|flight| !flight.message.is_reply).then_some("request"));
+        signs.extend(without_heartbeats().any(|flight| flight.message.is_reply).then_some("reply"));
+        signs.extend(flights.iter().any(|flight| flight.message.is_heartbeat).then_some("heartbeat"));
         signs.extend(flights.iter().any(|flight| flight.lost).then_some("lost"));
 
-        let kinds =
-            loud().map(|flight| flight.kind.clone()).filter(|kind| kind.chars().all(|c| c.is_ascii_uppercase()));
-        Legend { signs, kinds: kinds.collect() }
+        let mut kinds: Vec<_> = without_heartbeats().map(|flight| flight.message.kind).collect();
+        kinds.retain(|kind| kind.name().chars().all(|letter| letter.is_ascii_uppercase()));
+        order::sort_by_key(&mut kinds, |kind| kind.name());
+        kinds.dedup();
+        Legend { signs, kinds }
     }
 }
 
@@ -67,7 +70,7 @@ mod tests {
     use crate::pictures::sample::five;
     use crate::pictures::servers::tests::stage_of;
     use crate::texts::{Lang, Texts};
-    use zebu_core::sim::view::DisplayState;
+    use zebu_core::typed::view::DisplayState;
 
     #[test]
     fn the_legend_lists_exactly_what_is_in_the_picture() {

@@ -4,8 +4,9 @@ use zebu_core::config::MemberKind;
 use zebu_core::id::{Epoch, ServerId, SessionId, Zxid};
 use zebu_core::protocol_event::PhaseName;
 use zebu_core::sim::command::ClientId;
-use zebu_core::sim::view::*;
 use zebu_core::time::Instant;
+use zebu_core::typed::message::{ClientRequest, Transaction};
+use zebu_core::typed::view::*;
 use zebu_core::wire::notification::Vote;
 
 /// Zxid `epoch:counter`.
@@ -13,15 +14,20 @@ pub fn zxid(epoch: i64, counter: u32) -> Zxid {
     Zxid::new(Epoch(epoch), counter)
 }
 
-fn cell(z: Zxid, label: &str, acked: bool, committed: bool) -> LogCell {
-    LogCell { zxid: z, label: label.into(), synced: true, acked, committed }
+pub fn write(path: &str, value: &str) -> Transaction {
+    Transaction::Write { path: path.into(), value: Some(value.into()) }
+}
+
+fn cell(z: Zxid, transaction: Transaction, acked: bool, committed: bool) -> LogCell {
+    LogCell { zxid: z, transaction: transaction.into(), synced: true, acked, committed }
 }
 
 fn server(id: i64) -> ServerView {
     let leads = id == 3;
-    let mut log = vec![cell(zxid(1, 1), "+session", true, true), cell(zxid(1, 2), "/x=0", true, true)];
+    let mut log =
+        vec![cell(zxid(1, 1), Transaction::OpenSession, true, true), cell(zxid(1, 2), write("/x", "0"), true, true)];
     if id <= 3 {
-        log.push(cell(zxid(2, 1), "/x=B", id != 2, false));
+        log.push(cell(zxid(2, 1), write("/x", "B"), id != 2, false));
     }
     ServerView {
         id: ServerId(id),
@@ -53,6 +59,7 @@ fn server(id: i64) -> ServerView {
         deadline: None,
         details: ServerDetails::default(),
         protocol: None,
+        figures: Default::default(),
     }
 }
 
@@ -66,7 +73,7 @@ pub fn five() -> WorldView {
         paused: false,
         cut: false,
         recipe: None,
-        waiting: waiting.map(Into::into),
+        waiting: waiting.map(ClientRequest::reported),
         transcript: Vec::new(),
     };
     WorldView {

@@ -3,8 +3,8 @@
 use zebu_core::id::Epoch;
 use zebu_core::recipe;
 use zebu_core::sim::command::ClientId;
-use zebu_core::sim::view::protocol::Stage;
-use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
+use zebu_core::typed::view::protocol::Stage;
+use zebu_core::typed::view::{DisplayState, ServerView, WorldView};
 
 pub(super) const A: ClientId = ClientId(0);
 pub(super) const B: ClientId = ClientId(1);
@@ -23,7 +23,8 @@ pub(super) fn copies(view: &WorldView, path: &str, data: &str) -> usize {
 }
 
 pub(super) fn has_on_disk(server: &ServerView, path: &str) -> bool {
-    server.log.iter().any(|cell| cell.synced && cell.label.contains(path))
+    let mut stored = server.log.iter().filter(|cell| cell.synced).flat_map(|cell| cell.transaction.parts());
+    stored.any(|part| part.path() == Some(path))
 }
 
 /// How many running servers of a compared protocol are in this stage.
@@ -38,7 +39,7 @@ pub(super) fn has_new_leader(view: &WorldView) -> bool {
 /// Whether a client was told that this request has succeeded.
 pub(super) fn is_confirmed(view: &WorldView, line: &str) -> bool {
     let mut requests = view.clients.iter().flat_map(|client| &client.transcript);
-    requests.any(|request| request.line == line && request.answer.is_some() && !request.failed)
+    requests.any(|entry| entry.confirmed().is_some_and(|request| &*request.line == line))
 }
 
 pub(super) fn holds_lock(view: &WorldView, id: ClientId) -> bool {

@@ -7,9 +7,9 @@ use crate::world::World;
 use std::rc::Rc;
 use zebu_core::scenario::Challenge;
 use zebu_core::sim::command::Command;
-use zebu_core::sim::label::Labels;
-use zebu_core::sim::view::WorldView;
 use zebu_core::time::Instant;
+use zebu_core::typed::view::TransactionCache;
+use zebu_core::typed::view::WorldView;
 
 const SECOND: u64 = 1_000_000;
 
@@ -130,8 +130,8 @@ impl Referee {
 
     fn judge(&mut self, world: &dyn World) -> Verdict {
         // No goal is about messages in transit.
-        let view = world.view_with(Vec::new(), &mut Labels::default());
-        let holds = self.challenge.is_reached(&view)
+        let view = world.view_with(Vec::new(), &mut TransactionCache::default());
+        let holds = self.challenge.is_reached(&view.clone().into())
             && self.puzzle.is_none_or(|puzzle| (puzzle.also_needs)(&view, &self.last_requests));
         self.holds_since = holds.then(|| self.holds_since.unwrap_or(view.at));
 

@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 use zebu_core::collections::{BTreeMap, order};
-use zebu_core::sim::trace::{TraceEvent, TraceRecord};
-use zebu_core::sim::view::Place;
+use zebu_core::typed::trace::{TraceEvent, TraceRecord};
+use zebu_core::typed::view::Place;
 use zebu_scenario_file::saved_run::SavedRun;
 
 /// The messages in a Mermaid diagram: more can't be read.
@@ -11,7 +11,7 @@ const MERMAID_MESSAGES: usize = 200;
 
 /// The run as JSON, and everything that happened in it: microseconds, the number of the event, words.
 pub fn json(run: &SavedRun, records: &[TraceRecord]) -> String {
-    let event = |r: &TraceRecord| serde_json::json!({ "at": r.at.0, "n": r.event_number, "what": r.event.to_string() });
+    let event = |r: &TraceRecord| serde_json::json!({ "at": r.at.0, "n": r.event_number, "what": line(&r.event) });
     let events: Vec<serde_json::Value> = records.iter().map(event).collect();
     let mut whole = run.to_file();
     whole["events"] = events.into();
@@ -34,6 +34,11 @@ enum Happening {
     Sent(u64),
     Arrived(u64),
     Local,
+}
+
+/// An event as `zebu sim --trace` prints it.
+fn line(event: &TraceEvent) -> String {
+    zebu_core::sim::trace::TraceEvent::from(event.clone()).to_string()
 }
 
 fn happening(event: &TraceEvent) -> Option<(Place, Happening)> {
@@ -76,7 +81,7 @@ pub fn shiviz(records: &[TraceRecord]) -> String {
             messages.insert(id, clock.clone());
         }
         let parts: Vec<String> = clock.iter().map(|(of, n)| format!("\"{}\":{n}", host(*of))).collect();
-        let event = record.event.to_string().replace('\n', " ");
+        let event = line(&record.event).replace('\n', " ");
         // Writing into a string never fails.
         let _ = writeln!(out, "{} {{{}}}\n{event}", host(place), parts.join(","));
     }
@@ -89,10 +94,11 @@ pub fn mermaid(records: &[TraceRecord]) -> String {
     let mut lines: Vec<(Place, Place, String)> = Vec::new();
     for record in records {
         match &record.event {
-            TraceEvent::Delivered { from, to, kind, label, .. } if !crate::history::messages::is_heartbeat(kind) => {
+            TraceEvent::Delivered { from, to, message, .. } if !message.kind.is_ping() => {
+                let (kind, label) = (message.kind, &message.subject.label());
                 lines.push((*from, *to, format!("{}->>{}: {kind} {}", host(*from), host(*to), plain(label))));
             }
-            TraceEvent::Lost { from, to, kind, .. } if !crate::history::messages::is_heartbeat(kind) => {
+            TraceEvent::Lost { from, to, kind, .. } if !kind.is_ping() => {
                 lines.push((*from, *to, format!("{}-x{}: {kind}", host(*from), host(*to))));
             }
             _ => {}

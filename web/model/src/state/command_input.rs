@@ -8,7 +8,7 @@ use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
 use zebu_core::sim::CommandError;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::sim::trace::TraceRecord;
+use zebu_core::typed::trace::TraceRecord;
 
 impl State {
     pub(super) fn ask(&mut self, client: ClientId, via: Option<ServerId>, line: String) {

@@ -87,7 +87,7 @@ impl State {
     /// In real time, a message takes less than a frame, and those of the load would only flicker.
     pub(super) fn hide_routine_messages(&mut self) {
         if self.deployment().is_some() && self.player.is_playing() && self.player.speed() > SLOW_MOTION {
-            self.in_flight.retain(|flight| !flight.heartbeat && !is_routine_message(&flight.kind));
+            self.in_flight.retain(|flight| !flight.message.is_heartbeat && !is_routine_message(flight.message.kind));
         }
     }
 }

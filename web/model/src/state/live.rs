@@ -20,10 +20,10 @@ use zebu_core::scenario::Setup;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::deployment::{DeployedServer, Deployment, Preset};
 use zebu_core::sim::origin::{Assumption, Moment, MomentError};
-use zebu_core::sim::trace::TraceEvent;
 use zebu_core::sim::{World, WorldSpec};
 use zebu_core::stream::{ExtendedStep, Mirror, Source};
 use zebu_core::time::Instant;
+use zebu_core::typed::trace::TraceEvent;
 use zebu_live::incidents::{Chronicle, Witness};
 
 /// The steps that one frame plays to catch up.

@@ -2,11 +2,11 @@
 
 use crate::state::State;
 use crate::texts::Key;
-use zebu_core::sim::view::WorldView;
+use zebu_core::typed::view::WorldView;
 
 /// About how many bytes a clone of this world takes: logs in memory and on disk, znodes, and what every server has.
 fn clone_bytes(view: &WorldView) -> usize {
-    let server = |s: &zebu_core::sim::view::ServerView| {
+    let server = |s: &zebu_core::typed::view::ServerView| {
         let on_disk: usize = s.details.disk.logs.iter().map(|(_, _, n)| n).sum();
         10_000 + s.log.len() * 56 + on_disk * 40 + s.tree.len() * 220
     };

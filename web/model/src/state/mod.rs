@@ -73,8 +73,8 @@ use std::rc::Rc;
 use zebu_core::id::ServerId;
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::ClientId;
-use zebu_core::sim::label::Labels;
-use zebu_core::sim::view::{DisplayState, Flight, WorldView};
+use zebu_core::typed::view::TransactionCache;
+use zebu_core::typed::view::{DisplayState, Flight, WorldView};
 
 pub struct State {
     timeline: Timeline,
@@ -117,7 +117,7 @@ pub struct State {
     /// Messages in transit, as last read.
     in_flight: Vec<Flight>,
     /// Labels of transactions, kept from earlier views.
-    labels: Labels,
+    labels: TransactionCache,
     /// Somebody drags the slider: seconds since its last move.
     dragging: Option<f64>,
 }
@@ -195,7 +195,7 @@ impl State {
             search: None,
             memory_limit: MEMORY_LIMIT,
             in_flight: Vec::new(),
-            labels: Labels::default(),
+            labels: TransactionCache::default(),
             dragging: None,
         }
     }

@@ -4,7 +4,7 @@ use crate::state::State;
 use crate::state::live::Connection;
 use std::rc::Rc;
 use zebu_core::id::ServerId;
-use zebu_core::sim::view::Flight;
+use zebu_core::typed::view::Flight;
 
 /// Seconds after which a slider that is not moved any more stands still.
 const STILL: f64 = 0.12;

@@ -93,7 +93,7 @@ pub struct Challenge {
 /// The challenge of the scenario on the stage, unless it is a puzzle.
 pub fn current_challenge(state: &State) -> Option<Challenge> {
     let challenge = state.scenario()?.challenge().filter(|challenge| challenge.allowed.is_empty())?;
-    let reached = challenge.is_reached(&state.view);
+    let reached = challenge.is_reached(&(*state.view).clone().into());
     let broken = state.timeline().world().spec().broken.is_some();
     Some(Challenge {
         goal: state.texts.own(&challenge.goal),

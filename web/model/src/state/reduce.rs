@@ -14,8 +14,8 @@ use zebu_core::edition::Edition;
 use zebu_core::id::ServerId;
 use zebu_core::scenario::Setup;
 use zebu_core::sim::command::Command;
-use zebu_core::sim::view::DisplayState;
 use zebu_core::sim::{PublishedBug, WorldSpec};
+use zebu_core::typed::view::DisplayState;
 
 impl State {
     /// Changes the state. Returns whether the page has to be drawn.

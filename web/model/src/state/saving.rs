@@ -11,7 +11,7 @@ use crate::state::State;
 use crate::state::time_travel::{PendingRun, Return};
 use crate::texts::Key;
 use zebu_core::scenario::Setup;
-use zebu_core::sim::trace::TraceRecord;
+use zebu_core::typed::trace::TraceRecord;
 use zebu_scenario_file::saved_run::{Bookmark, Excess, RunError, SavedRun, Script};
 
 impl State {

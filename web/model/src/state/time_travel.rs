@@ -9,8 +9,9 @@ use crate::state::scene::SceneMemory;
 use crate::texts::{Key, captions};
 use std::rc::Rc;
 use std::time::Duration;
-use zebu_core::sim::fault::{ActiveFaults, Upcoming};
-use zebu_core::sim::view::WorldView;
+use zebu_core::sim::fault::ActiveFaults;
+use zebu_core::typed::view::Upcoming;
+use zebu_core::typed::view::WorldView;
 use zebu_scenario_file::saved_run::{Bookmark, SavedRun};
 
 /// Moves that are made at once; longer runs continue frame by frame.
@@ -448,7 +449,9 @@ mod tests {
                 None => {
                     go(&mut s, Goal::Passed(next.event.at));
                     // An earlier event may have restarted the timer, so that it does not expire at this time.
-                    assert!(s.view.at <= next.event.at && s.view.next.as_ref().is_some_and(|n| n.at > next.event.at));
+                    assert!(
+                        s.view.at <= next.event.at && s.view.next.as_ref().is_some_and(|n| n.event.at > next.event.at)
+                    );
                 }
             }
         }

@@ -6,7 +6,7 @@ use crate::texts::{Caption, Key, failures};
 use std::time::Duration;
 use zebu_core::scenario::RunAction;
 use zebu_core::sim::timed_fault::{FaultChange, ScheduledFault};
-use zebu_core::sim::trace::TraceEvent;
+use zebu_core::typed::trace::TraceEvent;
 
 /// After this time, an event is of less interest than a fault that is still to come.
 const OLD_NEWS: Duration = Duration::from_millis(500);

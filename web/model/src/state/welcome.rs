@@ -6,9 +6,9 @@ use crate::texts::{Key, capital};
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::sim::trace::TraceEvent;
-use zebu_core::sim::view::{ClientView, DisplayState, ServerView};
 use zebu_core::time::Instant;
+use zebu_core::typed::trace::TraceEvent;
+use zebu_core::typed::view::{ClientView, DisplayState, ServerView};
 
 const WRITER: ClientId = ClientId(0);
 const ZNODE: &str = "/orders";

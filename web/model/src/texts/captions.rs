@@ -5,7 +5,9 @@ use crate::texts::{Caption, Key, Lang, Texts, capital, faults, members, protocol
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::{PhaseName, ProtocolEvent, StandDown, SyncKind, VoteCriterion};
 use zebu_core::sim::command::{Command, DiskDamage};
-use zebu_core::sim::trace::{SessionChange, TraceEvent};
+use zebu_core::typed::message::{ClientResponse, Operation};
+use zebu_core::typed::trace::StreamNotice;
+use zebu_core::typed::trace::{SessionChange, TraceEvent};
 use zebu_core::wire::client::EventKind;
 use zebu_core::wire::notification::{ServerState, Vote};
 use zebu_core::zab::disk_integrity::DiskIntegrity;
@@ -38,7 +40,7 @@ pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
         return super::seat::caption(t, event);
     }
 
-    let brief = |text: &String| members::brief(t, text).unwrap_or_else(|| text.clone());
+    let brief = |request| responses::request(t, request);
     let (text, why) = match event {
         TraceEvent::Sent { .. }
         | TraceEvent::Delivered { .. }
@@ -67,27 +69,27 @@ pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
         TraceEvent::Compacted { server: s, upto } => {
             (t.fill(Key::EventCompacted, &[("s", s), ("zxid", upto)]), String::new())
         }
-        TraceEvent::Asked { client: c, server: Some(s), line } => {
-            (t.fill(Key::EventAsked, &[("c", c), ("s", s), ("line", &brief(line))]), String::new())
+        TraceEvent::Asked { client: c, server: Some(s), request } => {
+            (t.fill(Key::EventAsked, &[("c", c), ("s", s), ("line", &brief(request))]), String::new())
         }
-        TraceEvent::Asked { client: c, server: None, line } => {
-            (t.fill(Key::EventAskedNowhere, &[("c", c), ("line", &brief(line))]), String::new())
+        TraceEvent::Asked { client: c, server: None, request } => {
+            (t.fill(Key::EventAskedNowhere, &[("c", c), ("line", &brief(request))]), String::new())
         }
-        TraceEvent::Answered { client: c, line, error: Some(e), .. } => (
+        TraceEvent::Answered { client: c, request, error: Some(e), .. } => (
             t.fill(Key::EventRefused, &[("c", c), ("answer", &responses::error(t, *e))]),
-            t.fill(Key::EventRefusedWhy, &[("line", &brief(line))]),
+            t.fill(Key::EventRefusedWhy, &[("line", &brief(request))]),
         ),
         // The response to a write lists all fields of the znode, which say nothing that a headline needs.
-        TraceEvent::Answered { client: c, line, answer, .. }
-            if line.starts_with("set ") && answer.starts_with("version ") =>
+        TraceEvent::Answered { client: c, request, response, .. }
+            if request.is(Operation::Set) && matches!(**response, ClientResponse::Success(_)) =>
         {
-            (t.fill(Key::EventWritten, &[("c", c), ("line", &brief(line))]), responses::response(t, answer))
+            (t.fill(Key::EventWritten, &[("c", c), ("line", &brief(request))]), responses::response(t, response))
         }
-        TraceEvent::Answered { client: c, line, answer, zxid, .. } => (
-            t.fill(Key::EventAnswered, &[("c", c), ("answer", &responses::response(t, answer))]),
+        TraceEvent::Answered { client: c, request, response, zxid, .. } => (
+            t.fill(Key::EventAnswered, &[("c", c), ("answer", &responses::response(t, response))]),
             match zxid {
-                Some(z) => t.fill(Key::EventAnsweredWhy, &[("line", &brief(line)), ("zxid", z)]),
-                None => brief(line),
+                Some(z) => t.fill(Key::EventAnsweredWhy, &[("line", &brief(request)), ("zxid", z)]),
+                None => brief(request),
             },
         ),
         TraceEvent::WatchFired { client: c, kind, path } => {
@@ -125,11 +127,16 @@ pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
         ),
         TraceEvent::ProtocolStep { server, what } => return Some(protocols::caption(t, *server, what)),
         TraceEvent::ProtocolViolation { rule, detail } => violation(t, rule, detail),
-        // About the stream of a real server, `what` is the key of a text and the server's id.
-        TraceEvent::Failure { what } => match what.split_once(' ').filter(|_| t.is_real) {
-            Some((key, s)) => (t.fill_named(key, &[("s", &s)]), t.named(&format!("{key}.why"))),
-            None => (what.clone(), String::new()),
-        },
+        TraceEvent::Failure { what } => (what.clone(), String::new()),
+        TraceEvent::Stream { server, what } => {
+            let (text, why) = match what {
+                StreamNotice::Silent => (Key::LiveEvSilent, Key::LiveEvSilentWhy),
+                StreamNotice::Summarising => (Key::LiveEvFlow, Key::LiveEvFlowWhy),
+                StreamNotice::Complete => (Key::LiveEvCalm, Key::LiveEvCalmWhy),
+                StreamNotice::Gap => (Key::LiveEvGap, Key::LiveEvGapWhy),
+            };
+            (t.fill(text, &[("s", server)]), t.t(why))
+        }
         TraceEvent::Violation { rule, detail } => violation(t, rule.name(), detail),
     };
     Some(Caption { text, why })

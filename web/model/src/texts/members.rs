@@ -5,6 +5,8 @@ use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::Command;
+use zebu_core::typed::message::{ClientRequest, ClientResponse};
+use zebu_core::wire::client::Request;
 
 fn list(servers: &[ServerId]) -> String {
     servers.iter().map(ServerId::to_string).collect::<Vec<_>>().join(", ")
@@ -18,23 +20,32 @@ fn with_roles(t: &Texts, servers: &[(ServerId, MemberKind)]) -> String {
     servers.iter().map(one).collect::<Vec<_>>().join(", ")
 }
 
-/// A request for a change of members, or the configuration that answers it, without addresses; nothing for other texts.
-pub fn brief(t: &Texts, text: &str) -> Option<String> {
-    let ids = |text: &str| {
-        let known = text.split("server.").skip(1);
-        known.filter_map(|member| Some(ServerId(member.split_once('=')?.0.parse().ok()?))).collect::<Vec<_>>()
-    };
-    if let Some(change) = text.strip_prefix("reconfig ") {
-        let join = ids(change);
-        let leave: Vec<ServerId> = change.split([' ', ',']).filter_map(|id| id.parse().ok().map(ServerId)).collect();
-        let part =
-            |key: Key, servers: &[ServerId]| (!servers.is_empty()).then(|| t.fill(key, &[("servers", &list(servers))]));
-        let parts: Vec<String> =
-            part(Key::MembersEventAskJoin, &join).into_iter().chain(part(Key::MembersEventAskLeave, &leave)).collect();
-        return (!parts.is_empty()).then(|| format!("reconfig {}", parts.join(" ").trim_end_matches(['.', '。'])));
+/// The ids in lines of a configuration.
+fn ids_in(lines: &str) -> Vec<ServerId> {
+    let members = lines.split("server.").skip(1);
+    members.filter_map(|member| Some(ServerId(member.split_once('=')?.0.parse().ok()?))).collect()
+}
+
+/// A request for a change of members, without addresses. `None` for other requests.
+pub fn brief_request(t: &Texts, request: &ClientRequest) -> Option<String> {
+    let Request::Reconfig { joining, leaving, members, .. } = request.parsed.as_deref()? else { return None };
+    let joining = ids_in(joining.as_deref().or(members.as_deref()).unwrap_or_default());
+    let leaving = leaving.as_deref().unwrap_or_default().split(',');
+    let leaving = leaving.filter_map(|id| id.parse().ok().map(ServerId)).collect();
+
+    let mut parts = Vec::new();
+    for (key, servers) in [(Key::MembersEventAskJoin, joining), (Key::MembersEventAskLeave, leaving)] {
+        if !servers.is_empty() {
+            parts.push(t.fill(key, &[("servers", &list(&servers))]));
+        }
     }
-    let members = ids(text.strip_prefix('"').filter(|text| text.starts_with("server."))?);
-    Some(t.fill(Key::MembersNow, &[("servers", &list(&members))]))
+    (!parts.is_empty()).then(|| format!("reconfig {}", parts.join(" ").trim_end_matches(['.', '。'])))
+}
+
+/// A configuration in a response, without addresses. `None` for other responses.
+pub fn brief_response(t: &Texts, response: &ClientResponse) -> Option<String> {
+    let lines = str::from_utf8(response.data()?).ok().filter(|data| data.starts_with("server."))?;
+    Some(t.fill(Key::MembersNow, &[("servers", &list(&ids_in(lines)))]))
 }
 
 /// The caption of a reconfiguration command; `None` for other commands.
@@ -88,20 +99,21 @@ mod tests {
     #[test]
     fn reconfigurations_are_shown_without_addresses() {
         let (en, zh) = (Texts::load(Lang::En), Texts::load(Lang::Zh));
-        let join =
-            "reconfig server.4=10.0.0.4:2888:3888:participant;10.0.0.4:2181,server.5=10.0.0.5:2888:3888:observer";
-        let answer = "\"server.1=10.0.0.1:2888:3888:participant;10.0.0.1:2181·server.2=10.0.0.2:1:2:observer·version=10\" (version -1)";
-        for (text, told) in [
-            (join, Some("reconfig Joining: 4, 5")),
-            ("reconfig 3", Some("reconfig Leaving: 3")),
-            ("reconfig server.4=10.0.0.4:1:2:participant 1,2", Some("reconfig Joining: 4. Leaving: 1, 2")),
-            (answer, Some("members: 1, 2")),
-            ("create /x server.1=a", None),
-            ("reconfig ", None),
-            ("version 1, created 1:2", None),
+        let lines = "server.4=10.0.0.4:2888:3888:participant;10.0.0.4:2181,server.5=10.0.0.5:2888:3888:observer";
+        for (texts, joining, leaving, told) in [
+            (&en, Some(lines), None, Some("reconfig Joining: 4, 5")),
+            (&zh, Some(lines), None, Some("reconfig 加入：4, 5")),
+            (&en, None, Some("3"), Some("reconfig Leaving: 3")),
+            (&en, Some(lines), Some("1,2"), Some("reconfig Joining: 4, 5. Leaving: 1, 2")),
+            (&en, None, None, None),
         ] {
-            assert_eq!(brief(&en, text).as_deref(), told, "{text}");
+            let (joining, leaving) = (joining.map(String::from), leaving.map(String::from));
+            let request = ClientRequest::new("", Request::Reconfig { joining, leaving, members: None, config: -1 });
+            assert_eq!(brief_request(texts, &request).as_deref(), told);
         }
-        assert_eq!(brief(&zh, join).as_deref(), Some("reconfig 加入：4, 5"));
+        assert_eq!(brief_request(&en, &ClientRequest::reported("create /x server.1=a")), None);
+
+        let read = zebu_core::wire::client::Response::Data(Some(lines.into()), Default::default());
+        assert_eq!(brief_response(&en, &ClientResponse::Success(read)).as_deref(), Some("members: 4, 5"));
     }
 }

@@ -8,6 +8,7 @@ pub mod faults;
 pub mod glossary;
 mod key;
 pub mod members;
+pub mod messages;
 pub mod next_event;
 pub mod obstacles;
 pub mod protocols;

@@ -1,9 +1,10 @@
 //! The next event in words.
 
-use crate::texts::{Key, Lang, Texts, responses};
-use zebu_core::sim::fault::Upcoming;
-use zebu_core::sim::view::{Flight, Place, WorldView};
+use crate::texts::messages;
+use crate::texts::{Key, Lang, Texts};
 use zebu_core::status::Deadline;
+use zebu_core::typed::view::Upcoming;
+use zebu_core::typed::view::{Flight, Place, WorldView};
 
 pub fn place(t: &Texts, place: Place) -> String {
     match place {
@@ -16,13 +17,15 @@ pub fn place(t: &Texts, place: Place) -> String {
 pub fn upcoming(t: &Texts, coming: &Upcoming, flights: &[Flight]) -> String {
     let at = place(t, coming.event.place);
     if let Some(f) = flights.iter().find(|f| Some(f.id) == coming.message) {
-        let text =
-            t.fill(Key::NextArrives, &[("kind", &f.kind), ("label", &responses::label(t, &f.label)), ("place", &at)]);
+        let text = t.fill(
+            Key::NextArrives,
+            &[("kind", &f.message.kind), ("label", &messages::subject(t, &f.message.subject)), ("place", &at)],
+        );
         return text.replace("  ", " ");
     }
     match coming.timer {
         Some(timer) => t.fill(timer_key(timer), &[("place", &at)]),
-        None if coming.event.what.contains("sync") => t.fill(Key::NextDisk, &[("place", &at)]),
+        None if coming.is_disk_sync => t.fill(Key::NextDisk, &[("place", &at)]),
         None if t.lang == Lang::En => coming.event.what.clone(),
         None => t.fill(Key::NextOther, &[("place", &at)]),
     }
@@ -44,11 +47,13 @@ fn timer_key(timer: Deadline) -> Key {
 
 /// The next event; `None` when nothing more is due.
 pub fn text(t: &Texts, view: &WorldView) -> Option<String> {
-    let next = view.next.as_ref()?;
+    let Upcoming { event: next, is_disk_sync, .. } = view.next.as_ref()?;
     let at = place(t, next.place);
     if let Some(f) = view.flights.iter().find(|f| f.due == next.at && f.to == next.place && !f.lost) {
-        let text =
-            t.fill(Key::NextArrives, &[("kind", &f.kind), ("label", &responses::label(t, &f.label)), ("place", &at)]);
+        let text = t.fill(
+            Key::NextArrives,
+            &[("kind", &f.message.kind), ("label", &messages::subject(t, &f.message.subject)), ("place", &at)],
+        );
         return Some(text.replace("  ", " "));
     }
     let deadline = match next.place {
@@ -58,7 +63,7 @@ pub fn text(t: &Texts, view: &WorldView) -> Option<String> {
     let key = match deadline.filter(|(due, _)| due.0.abs_diff(next.at.0) < 1000).map(|(_, what)| what) {
         Some(timer) => timer_key(timer),
         None if t.lang == Lang::En => return Some(next.what.clone()),
-        None if next.what.contains("sync") => Key::NextDisk,
+        None if *is_disk_sync => Key::NextDisk,
         None => Key::NextOther,
     };
     Some(t.fill(key, &[("place", &at)]))

@@ -1,11 +1,15 @@
 //! Texts of the compared protocols.
 
+use crate::texts::messages;
 use crate::texts::{Caption, Key, Texts, capital};
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 use zebu_core::sim::spec::{Protocol, Retry};
-use zebu_core::sim::view::ProtocolView;
-use zebu_core::sim::view::protocol::{Fact, ProtocolStep, Stage, StepKind};
+use zebu_core::typed::message::MessageKind;
+use zebu_core::typed::step::ProtocolStep;
+use zebu_core::typed::step::{AbortReason, StepValue};
+use zebu_core::typed::view::ProtocolView;
+use zebu_core::typed::view::protocol::{Fact, Stage, StepKind};
 
 /// The caption of a turn.
 pub fn caption(t: &Texts, server: ServerId, note: &ProtocolStep) -> Caption {
@@ -13,22 +17,38 @@ pub fn caption(t: &Texts, server: ServerId, note: &ProtocolStep) -> Caption {
     order::sort(&mut by);
     let by = t.servers(&by);
 
-    let (key, id) = match note.raft() {
-        Some((step, about)) => (format!("protocol.raft.{}", step.name()), about),
-        None => (format!("protocol.turn.{}", note.kind.name()), &*note.id),
+    let key = match note.raft {
+        Some(step) => format!("protocol.raft.{}", step.name()),
+        None => format!("protocol.turn.{}", note.kind.name()),
     };
     let values: [(&str, &dyn std::fmt::Display); 4] =
-        [("s", &server), ("id", &id), ("value", &note.value), ("by", &by)];
-    let reason = match (note.kind, note.value.as_str()) {
-        (StepKind::DecidesAbort, "after a NO") => "no",
-        (StepKind::DecidesAbort, "after a timeout") => "timeout",
-        (StepKind::DecidesAbort, "after a restart") => "restart",
-        (StepKind::Promises, "") if note.raft().is_none() => "first",
+        [("s", &server), ("id", &note.id), ("value", &step_value(t, &note.value)), ("by", &by)];
+    let reason = match (note.kind, &note.value) {
+        (_, StepValue::Abort(AbortReason::VotedNo)) => "no",
+        (_, StepValue::Abort(AbortReason::Timeout)) => "timeout",
+        (_, StepValue::Abort(AbortReason::Restart)) => "restart",
+        (StepKind::Promises, StepValue::Nothing) if note.raft.is_none() => "first",
         _ => "why",
     };
     Caption {
         text: capital(&t.fill_named(&key, &values)),
         why: capital(&t.fill_named(&format!("{key}.{reason}"), &values)),
+    }
+}
+
+pub fn step_value(t: &Texts, value: &StepValue) -> String {
+    match value {
+        // The reason of an abort has a sentence of its own.
+        StepValue::Nothing | StepValue::Abort(_) => String::new(),
+        StepValue::Write(write) => messages::transaction(t, write),
+        StepValue::Accepted { number, value } => format!("({number}, {value})"),
+        StepValue::Decision { commits: true } => MessageKind::Commit.to_string(),
+        StepValue::Decision { commits: false } => MessageKind::Abort.to_string(),
+        StepValue::Last(zxid) => zxid.to_string(),
+        StepValue::Removed(entries) => {
+            let each = entries.iter().map(|(zxid, write)| format!("{zxid} {}", messages::transaction(t, write)));
+            each.collect::<Vec<_>>().join(", ")
+        }
     }
 }
 
@@ -135,7 +155,7 @@ pub fn protocol(t: &Texts, protocol: Protocol) -> String {
 mod tests {
     use super::*;
     use crate::texts::Lang;
-    use zebu_core::sim::view::protocol::{RaftStep, Role};
+    use zebu_core::typed::view::protocol::{RaftStep, Role};
 
     /// The names are made of parts, so that only a run through all of them shows a gap.
     #[test]
@@ -165,10 +185,16 @@ mod tests {
     #[test]
     fn a_step_of_raft_has_its_own_caption() {
         let t = Texts::load(Lang::En);
-        let note = ProtocolStep::of_raft(RaftStep::GrantsVote, 3, String::new(), vec![ServerId(2)]);
+        let note = ProtocolStep {
+            kind: StepKind::Promises,
+            raft: Some(RaftStep::GrantsVote),
+            id: 3.into(),
+            value: StepValue::Nothing,
+            by: vec![ServerId(2)],
+        };
         assert_eq!(caption(&t, ServerId(1), &note).text, "Server 1 votes for server 2 in term 3.");
         assert_eq!(note.number(), Some(zebu_core::id::Epoch(3)));
-        let other = ProtocolStep { kind: StepKind::Promises, id: "3".into(), value: String::new(), by: Vec::new() };
+        let other = ProtocolStep { raft: None, ..note };
         assert_eq!(caption(&t, ServerId(1), &other).text, "Acceptor 1 promises number 3.");
     }
 }

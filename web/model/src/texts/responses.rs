@@ -1,100 +1,101 @@
-//! Responses and labels of messages in the reader's language. The core has them in English, and scenario files compare
-//! with those words, so they can't change there.
+//! The requests of clients and their responses, in the reader's language. Paths and data stay as they are.
 
 use crate::texts::{Key, Texts, members};
-use std::fmt::Display;
+use zebu_core::client::{Ending, command_line};
 use zebu_core::error::ZkError;
-use zebu_core::sim::view::Flight;
+use zebu_core::id::SessionId;
+use zebu_core::typed::message::{ClientRequest, ClientResponse};
+use zebu_core::wire::client::{OpResult, Response};
+use zebu_core::wire::record::Stat;
 
-/// The core's phrases and the keys of their texts. What stands at a `*` fills the placeholders of [`NAMES`].
-const RESPONSES: [(&str, Key); 13] = [
-    ("ok", Key::ResponseOk),
-    ("\"*\" (version *)", Key::ResponseData),
-    ("version *, created *, changed *, * bytes, * children", Key::ResponseStat),
-    ("version *, created *, changed *, * bytes, * children, ephemeral of session *", Key::ResponseStatEphemeral),
-    ("version *", Key::ResponseVersion),
-    ("rolled back", Key::ResponseRolledBack),
-    ("committed *", Key::ResponseCommitted),
-    ("aborted *", Key::ResponseAborted),
-    ("chosen: *", Key::ResponseChosen),
-    ("not a proposer", Key::ResponseNoProposer),
-    ("the leader was lost before an answer came", Key::ResponseLeaderLost),
-    ("no majority has confirmed it in time", Key::ResponseNoMajority),
-    ("the session is closed", Key::ZnodesSessionClosed),
-];
+/// The most characters of data that are shown: enough for the configuration of nine servers.
+const DATA_LENGTH: usize = 600;
 
-const LABELS: [(&str, Key); 11] = [
-    ("epoch *", Key::LabelEpoch),
-    ("after *", Key::LabelAfter),
-    ("* +session", Key::LabelSessionOpened),
-    ("* −session", Key::LabelSessionClosed),
-    ("* error", Key::LabelRefusal),
-    ("0x* valid", Key::LabelSessionValid),
-    ("0x* gone", Key::LabelSessionGone),
-    ("/*: created", Key::LabelCreated),
-    ("/*: deleted", Key::LabelDeleted),
-    ("/*: data changed", Key::LabelDataChanged),
-    ("/*: children changed", Key::LabelChildrenChanged),
-];
-
-const NAMES: [&str; 6] = ["value", "second", "changed", "bytes", "children", "session"];
+/// A request as it was typed, but without the addresses of members.
+pub fn request(t: &Texts, request: &ClientRequest) -> String {
+    members::brief_request(t, request).unwrap_or_else(|| request.line.to_string())
+}
 
 pub fn error(t: &Texts, error: ZkError) -> String {
     t.named(&format!("response.error.{error:?}"))
 }
 
-/// What a client got. Paths and data stay as they are.
-pub fn response(t: &Texts, text: &str) -> String {
-    // Data may contain what separates the results of a multi.
-    if !text.contains('"') && text.contains(" ; ") {
-        return text.split(" ; ").map(|result| response(t, result)).collect::<Vec<_>>().join(" ; ");
+/// What a client got, without the addresses of members.
+pub fn response(t: &Texts, response: &ClientResponse) -> String {
+    members::brief_response(t, response).unwrap_or_else(|| whole(t, response))
+}
+
+/// Like [`response`], but data comes without its version.
+pub fn value(t: &Texts, of: &ClientResponse) -> String {
+    of.data().map_or_else(|| response(t, of), quoted)
+}
+
+pub fn whole(t: &Texts, response: &ClientResponse) -> String {
+    match response {
+        ClientResponse::Success(response) => success(t, response),
+        ClientResponse::Error(code) => error(t, *code),
+        ClientResponse::NotSent(Ending::Expired) => error(t, ZkError::SessionExpired),
+        ClientResponse::NotSent(Ending::AuthFailed) => error(t, ZkError::AuthFailed),
+        ClientResponse::NotSent(Ending::Closed) => t.t(Key::ZnodesSessionClosed),
+        ClientResponse::Reported { text, .. } => text.clone(),
+        ClientResponse::Committed(id) => t.fill(Key::ResponseCommitted, &[("value", id)]),
+        ClientResponse::Aborted(id) => t.fill(Key::ResponseAborted, &[("value", id)]),
+        ClientResponse::Chosen(value) => t.fill(Key::ResponseChosen, &[("value", value)]),
+        ClientResponse::NoProposer => t.t(Key::ResponseNoProposer),
+        ClientResponse::LeaderLost => t.t(Key::ResponseLeaderLost),
+        ClientResponse::NoMajority => t.t(Key::ResponseNoMajority),
     }
-
-    members::brief(t, text)
-        .or_else(|| translate(t, &RESPONSES, text))
-        .or_else(|| errors().find(|known| known.text() == text).map(|known| error(t, known)))
-        .unwrap_or_else(|| text.into())
 }
 
-/// What a message or a watch event says.
-pub fn label(t: &Texts, text: &str) -> String {
-    // Most labels are only numbers, and there can be hundreds in a frame.
-    if !text.contains(|letter: char| letter.is_ascii_lowercase()) {
-        return text.into();
+fn success(t: &Texts, response: &Response) -> String {
+    match response {
+        Response::Empty | Response::Code(_) | Response::Token(_) => t.t(Key::ResponseOk),
+        Response::Stat(of) => stat(t, of),
+        Response::Data(data, stat) => {
+            let value = command_line::text(data.as_deref().unwrap_or_default(), DATA_LENGTH);
+            t.fill(Key::ResponseData, &[("value", &value), ("second", &stat.version)])
+        }
+        Response::Multi(results) => results.iter().map(|result| in_multi(t, result)).collect::<Vec<_>>().join(" ; "),
+        // These have no words.
+        Response::Path(_)
+        | Response::PathStat(..)
+        | Response::Acl(..)
+        | Response::Children(_)
+        | Response::Children2(..)
+        | Response::Number(_)
+        | Response::Identities(_) => command_line::answer(&Ok(response.clone())),
     }
-    translate(t, &LABELS, text).unwrap_or_else(|| response(t, text))
 }
 
-/// Messages in transit, with translated labels.
-pub fn messages(t: &Texts, flights: &[Flight]) -> Vec<Flight> {
-    flights.iter().map(|flight| Flight { label: label(t, &flight.label), ..flight.clone() }).collect()
-}
-
-fn errors() -> impl Iterator<Item = ZkError> {
-    (i32::from(i8::MIN)..0).filter_map(ZkError::from_code)
-}
-
-fn translate(t: &Texts, phrases: &[(&str, Key)], text: &str) -> Option<String> {
-    let (found, key) = phrases.iter().find_map(|(phrase, key)| Some((captures(phrase, text)?, key)))?;
-    let values: Vec<_> = NAMES.into_iter().zip(found.iter().map(|value| value as &dyn Display)).collect();
-    Some(t.fill(*key, &values))
-}
-
-/// It reads from the end, because only the first value can be a user's text.
-fn captures<'a>(phrase: &str, text: &'a str) -> Option<Vec<&'a str>> {
-    let Some((start, phrase)) = phrase.split_once('*') else { return (phrase == text).then(Vec::new) };
-    let mut separators = phrase.rsplit('*');
-    let mut rest = text.strip_prefix(start)?.strip_suffix(separators.next()?)?;
-
-    let mut found = Vec::new();
-    for separator in separators {
-        let (before, value) = rest.rsplit_once(separator)?;
-        found.push(value);
-        rest = before;
+fn in_multi(t: &Texts, result: &OpResult) -> String {
+    match result {
+        OpResult::Create(path) | OpResult::Create2(path, _) => path.clone(),
+        OpResult::SetData(stat) => t.fill(Key::ResponseVersion, &[("value", &stat.version)]),
+        OpResult::Delete | OpResult::Check => t.t(Key::ResponseOk),
+        OpResult::Children(names) => format!("[{}]", names.join(", ")),
+        OpResult::Data(data, _) => quoted(data.as_deref().unwrap_or_default()),
+        OpResult::Error(0) => t.t(Key::ResponseRolledBack),
+        OpResult::Error(code) => ZkError::from_code(*code).map_or_else(|| code.to_string(), |known| error(t, known)),
     }
-    found.push(rest);
-    found.reverse();
-    Some(found)
+}
+
+fn stat(t: &Texts, stat: &Stat) -> String {
+    let key = if stat.ephemeral_owner == 0 { Key::ResponseStat } else { Key::ResponseStatEphemeral };
+    t.fill(
+        key,
+        &[
+            ("value", &stat.version),
+            ("second", &stat.czxid),
+            ("changed", &stat.mzxid),
+            ("bytes", &stat.data_length),
+            ("children", &stat.num_children),
+            ("session", &SessionId(stat.ephemeral_owner)),
+        ],
+    )
+}
+
+fn quoted(data: &[u8]) -> String {
+    format!("\"{}\"", command_line::text(data, DATA_LENGTH))
 }
 
 #[cfg(test)]
@@ -105,16 +106,20 @@ mod tests {
     #[test]
     fn responses_are_translated_and_data_is_not() {
         let (en, zh) = (Texts::load(Lang::En), Texts::load(Lang::Zh));
-        let stat = response(&en, "version 1, created 1:2, changed 1:3, 1 bytes, 1 children");
-        assert_eq!(stat, "version 1, created 1:2, changed 1:3, 1 byte, 1 child");
-        assert_eq!(response(&zh, "/ok ; version 2 ; ok"), "/ok ; 版本 2 ; 成功");
-        assert_eq!(response(&zh, r#""a ; ok ; " (version 1)" (version 2)"#), r#""a ; ok ; " (version 1)"（版本 2）"#);
-        assert_eq!(label(&zh, "/deleted: deleted"), "/deleted：已删除");
+        let stat = Stat { version: 2, data_length: 1, num_children: 1, ..Stat::default() };
+        assert_eq!(success(&en, &Response::Stat(stat)), "version 2, created 0:0, changed 0:0, 1 byte, 1 child");
+
+        let multi = vec![OpResult::Create("/ok".into()), OpResult::SetData(stat), OpResult::Delete];
+        assert_eq!(success(&zh, &Response::Multi(multi)), "/ok ; 版本 2 ; 成功");
+
+        let data = Response::Data(Some(r#"a ; ok ; " (version 1)"#.into()), stat);
+        assert_eq!(success(&zh, &data), r#""a ; ok ; " (version 1)"（版本 2）"#);
     }
 
     #[test]
-    fn every_phrase_and_error_has_a_text() {
+    fn every_error_is_translated() {
         let zh = Texts::load(Lang::Zh);
-        assert_eq!(errors().find(|error| response(&zh, error.text()).is_ascii()), None);
+        let mut errors = (i32::from(i8::MIN)..0).filter_map(ZkError::from_code);
+        assert_eq!(errors.find(|code| error(&zh, *code).is_ascii()), None);
     }
 }

@@ -5,14 +5,15 @@ use zebu_core::error::ZkError;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::sim::trace::{SessionChange, TraceEvent};
+use zebu_core::typed::message::{ClientRequest, Operation};
+use zebu_core::typed::trace::{SessionChange, TraceEvent};
 
 /// The znode that stands for the seat.
 pub const SEAT: &str = "/seat";
 
 /// Whether a request is this operation on the seat.
-pub fn is_about_seat(line: &str, operation: &str) -> bool {
-    line.split(' ').next() == Some(operation) && line.split(' ').any(|word| word == SEAT)
+pub fn is_about_seat(request: &ClientRequest, operation: Operation) -> bool {
+    request.is(operation) && request.path() == Some(SEAT)
 }
 
 /// Whether an event may get a caption. The sale of a seat leaves most of them out.
@@ -36,9 +37,11 @@ pub(super) fn caption(texts: &Texts, event: &TraceEvent) -> Option<Caption> {
         TraceEvent::Note { server, what } => of_server(protocol_key(what)?, server),
         TraceEvent::Violation { .. } => texts.t(Key::SeatEventApart),
 
-        TraceEvent::Asked { client, line, .. } if is_about_seat(line, "set") => of_customer(Key::SeatEventBuys, client),
+        TraceEvent::Asked { client, request, .. } if is_about_seat(request, Operation::Set) => {
+            of_customer(Key::SeatEventBuys, client)
+        }
         TraceEvent::Asked { client, .. } => of_customer(Key::SeatEventAsks, client),
-        TraceEvent::Answered { client, line, error, .. } => of_customer(answer_key(line, *error), client),
+        TraceEvent::Answered { client, request, error, .. } => of_customer(answer_key(request, *error), client),
         TraceEvent::Session { client, what: SessionChange::Opened, .. } => of_customer(Key::SeatEventArrives, client),
         TraceEvent::Session { client, what: SessionChange::Disconnected, .. } => {
             of_customer(Key::SeatEventSearches, client)
@@ -66,9 +69,9 @@ fn protocol_key(event: &ProtocolEvent) -> Option<Key> {
     }
 }
 
-fn answer_key(line: &str, error: Option<ZkError>) -> Key {
+fn answer_key(request: &ClientRequest, error: Option<ZkError>) -> Key {
     match error {
-        None if is_about_seat(line, "set") => Key::SeatEventTicket,
+        None if is_about_seat(request, Operation::Set) => Key::SeatEventTicket,
         None => Key::SeatEventAnswer,
         Some(_) => Key::SeatEventRefused,
     }

@@ -5,8 +5,9 @@ use crate::widgets::context::use_lab;
 use crate::widgets::dialog::Frame;
 use std::rc::Rc;
 use yew::prelude::*;
-use zebu_core::sim::trace::TraceEvent;
-use zebu_core::sim::view::WorldView;
+use zebu_core::typed::message::MessageKind;
+use zebu_core::typed::trace::TraceEvent;
+use zebu_core::typed::view::WorldView;
 use zebu_lab_model::action::{Action, TimeAction};
 use zebu_lab_model::history::branch_diff::{Comparison, Side, committed, leader, values};
 use zebu_lab_model::texts::next_event::place;
@@ -25,13 +26,15 @@ pub struct Props {
 
 /// An event in words; captions tell all but messages.
 fn words(t: &Texts, event: &TraceEvent, need: usize) -> Option<String> {
-    let message = |key: Key, from, to, kind: &str| {
+    let message = |key: Key, from, to, kind: MessageKind| {
         t.fill(key, &[("kind", &kind), ("from", &place(t, from)), ("to", &place(t, to))])
     };
     match event {
-        TraceEvent::Sent { from, to, kind, .. } => Some(message(Key::BranchesSent, *from, *to, kind)),
-        TraceEvent::Delivered { from, to, kind, .. } => Some(message(Key::BranchesArrived, *from, *to, kind)),
-        TraceEvent::Lost { from, to, kind, .. } => Some(message(Key::BranchesLost, *from, *to, kind)),
+        TraceEvent::Sent { from, to, message: sent, .. } => Some(message(Key::BranchesSent, *from, *to, sent.kind)),
+        TraceEvent::Delivered { from, to, message: sent, .. } => {
+            Some(message(Key::BranchesArrived, *from, *to, sent.kind))
+        }
+        TraceEvent::Lost { from, to, kind, .. } => Some(message(Key::BranchesLost, *from, *to, *kind)),
         event => captions::caption(t, event, need).map(|c| c.text),
     }
 }

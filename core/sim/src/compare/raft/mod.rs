@@ -13,12 +13,14 @@ use crate::compare::messages::{ModelMessage, RequestId, Write};
 use crate::compare::raft::replication::Leadership;
 use crate::compare::raft_messages::{Entry, RaftMsg, last};
 use crate::sim::spec::{ElectionTimeout, RaftRule};
+use crate::sim::typed::step::StepValue;
 use crate::sim::view::protocol::RaftStep;
 use alloc::string::String;
 use alloc::vec::Vec;
 use serde::Serialize;
 use zebu_protocol::collections::BTreeSet;
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
+use zebu_stream::message::ClientResponse;
 
 /// The time between two heartbeats, milliseconds.
 pub(super) const HEARTBEAT: u64 = 50;
@@ -103,7 +105,7 @@ impl Raft {
         self.all.clone().into_iter().filter(move |other| *other != id)
     }
 
-    fn step(&self, step: RaftStep, value: String, by: &[ServerId], out: &mut Output<'_>) {
+    fn step(&self, step: RaftStep, value: StepValue, by: &[ServerId], out: &mut Output<'_>) {
         out.raft(step, self.disk.term, value, by);
     }
 
@@ -125,7 +127,7 @@ impl Raft {
         self.state = State::Candidate(BTreeSet::from([self.id]));
         self.leader = None;
         self.abandon_requests(out);
-        self.step(if again { RaftStep::SplitVote } else { RaftStep::StartsElection }, String::new(), &[], out);
+        self.step(if again { RaftStep::SplitVote } else { RaftStep::StartsElection }, StepValue::Nothing, &[], out);
         self.wait_for_leader(out);
         for to in self.others() {
             out.send(to, ModelMessage::Raft(RaftMsg::RequestVote(self.disk.term, last(&self.disk.log))));
@@ -141,11 +143,11 @@ impl Raft {
         if granted {
             self.disk.voted_for = Some(from);
             out.written = true;
-            self.step(RaftStep::GrantsVote, String::new(), &[from], out);
+            self.step(RaftStep::GrantsVote, StepValue::Nothing, &[from], out);
             self.wait_for_leader(out);
         } else if term == self.disk.term {
             let why = if free { RaftStep::HasNewerLog } else { RaftStep::HasVoted };
-            self.step(why, String::new(), &[from], out);
+            self.step(why, StepValue::Nothing, &[from], out);
         }
         out.send(from, ModelMessage::Raft(RaftMsg::Vote(self.disk.term, granted)));
     }
@@ -156,7 +158,7 @@ impl Raft {
             return;
         }
         let by: Vec<ServerId> = votes.iter().copied().collect();
-        self.step(RaftStep::Wins, String::new(), &by, out);
+        self.step(RaftStep::Wins, StepValue::Nothing, &by, out);
         out.stop(Timer::Election);
         self.leader = Some(self.id);
         self.state = State::Leader(Leadership::new(self.others(), self.disk.log.len()));
@@ -171,7 +173,7 @@ impl Raft {
         out.written = true;
         self.leader = None;
         if !matches!(self.state, State::Follower) {
-            self.step(RaftStep::StepsDown, String::new(), &[from], out);
+            self.step(RaftStep::StepsDown, StepValue::Nothing, &[from], out);
             self.follow(out);
         }
     }
@@ -192,7 +194,7 @@ impl Raft {
         if self.leader != Some(leader) {
             self.leader = Some(leader);
             self.abandon_requests(out);
-            self.step(RaftStep::FollowsLeader, String::new(), &[leader], out);
+            self.step(RaftStep::FollowsLeader, StepValue::Nothing, &[leader], out);
             self.submit(out);
         }
     }
@@ -201,7 +203,7 @@ impl Raft {
     fn abandon_requests(&mut self, out: &mut Output<'_>) {
         for request_id in core::mem::take(&mut self.own_requests) {
             out.stop(Timer::Request(request_id));
-            out.answer(request_id, "the leader was lost before an answer came".into(), true, None);
+            out.answer(request_id, ClientResponse::LeaderLost);
         }
     }
 
@@ -217,7 +219,7 @@ impl Raft {
     fn answer(&mut self, request_id: RequestId, at: Zxid, out: &mut Output<'_>) {
         if self.own_requests.remove(&request_id) {
             out.stop(Timer::Request(request_id));
-            out.answer(request_id, alloc::format!("committed {at}"), false, Some(at));
+            out.answer(request_id, ClientResponse::Committed(at));
         }
     }
 
@@ -280,7 +282,7 @@ impl Machine for Raft {
             Timer::Request(request_id) => {
                 self.pending.retain(|(pending, _)| *pending != request_id);
                 self.own_requests.remove(&request_id);
-                out.answer(request_id, "no majority has confirmed it in time".into(), true, None);
+                out.answer(request_id, ClientResponse::NoMajority);
             }
             _ => {}
         }

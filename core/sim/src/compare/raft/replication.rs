@@ -5,9 +5,8 @@ use crate::compare::messages::{ModelMessage, RequestId, Write};
 use crate::compare::raft::{HEARTBEAT, Raft, State};
 use crate::compare::raft_messages::{Entry, RaftMsg, last};
 use crate::sim::spec::RaftRule;
+use crate::sim::typed::step::StepValue;
 use crate::sim::view::protocol::RaftStep;
-use alloc::format;
-use alloc::string::ToString;
 use alloc::vec::Vec;
 use serde::Serialize;
 use zebu_protocol::collections::BTreeMap;
@@ -75,7 +74,7 @@ impl Raft {
         }
         let index = u32::try_from(self.disk.log.len() + 1).unwrap_or(u32::MAX);
         let entry = Entry { at: Zxid::new(self.disk.term, index), write, origin, request_id };
-        out.raft(RaftStep::Appends, entry.at, entry.write.to_string(), &[]);
+        out.raft(RaftStep::Appends, entry.at, entry.write.step_value(), &[]);
         self.disk.log.push(entry);
         out.written = true;
         for to in self.others() {
@@ -96,7 +95,7 @@ impl Raft {
         let term = self.disk.term;
         let before = prev.counter() as usize;
         if self.place(before) != prev {
-            out.raft(RaftStep::Rejects, prev, "".into(), &[leader]);
+            out.raft(RaftStep::Rejects, prev, StepValue::Nothing, &[leader]);
             return out.send(leader, ModelMessage::Raft(RaftMsg::Rejected(term, before, self.shared_at_most(before))));
         }
         let (new, upto) = (!entries.is_empty(), before + entries.len());
@@ -125,8 +124,8 @@ impl Raft {
 
     /// Removes an entry that contradicts the leader's log, and all after it.
     fn truncate(&mut self, index: usize, leader: ServerId, out: &mut Output<'_>) {
-        let gone: Vec<_> = self.disk.log.drain(index..).map(|entry| format!("{} {}", entry.at, entry.write)).collect();
-        self.step(RaftStep::Truncates, gone.join(", "), &[leader], out);
+        let gone: Vec<_> = self.disk.log.drain(index..).map(|entry| (entry.at, entry.write.transaction())).collect();
+        self.step(RaftStep::Truncates, StepValue::Removed(gone), &[leader], out);
     }
 
     pub(super) fn on_appended(&mut self, from: ServerId, upto: usize, out: &mut Output<'_>) {
@@ -167,7 +166,7 @@ impl Raft {
         let has = |id: &ServerId| *id == self.id || leadership.having(count).any(|other| other == *id);
         let by: Vec<ServerId> = self.all.iter().copied().filter(has).collect();
         let Some(entry) = self.disk.log.get(count - 1) else { return };
-        let (at, write) = (entry.at, entry.write.to_string());
+        let (at, write) = (entry.at, entry.write.step_value());
         if at.epoch() != self.disk.term && self.broken != Some(RaftRule::OwnTerm) {
             if leadership.held_back < count {
                 leadership.held_back = count;
@@ -192,7 +191,7 @@ impl Raft {
             let Some(entry) = self.disk.log.get(self.commit) else { return };
             let (request_id, at) = (entry.request_id, entry.at);
             self.commit += 1;
-            out.raft(RaftStep::Applies, at, entry.write.to_string(), &[]);
+            out.raft(RaftStep::Applies, at, entry.write.step_value(), &[]);
             self.answer(request_id, at, out);
         }
     }

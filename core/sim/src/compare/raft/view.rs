@@ -3,10 +3,12 @@
 use crate::compare::machine::{MachineView, Timer};
 use crate::compare::raft::{HEARTBEAT, Raft, State};
 use crate::compare::raft_messages::last;
+use crate::sim::typed::view::{LogCell, ProtocolFigures, ServerView};
+use crate::sim::view::DisplayState;
 use crate::sim::view::protocol::{Fact, Role, Stage};
-use crate::sim::view::{DisplayState, LogCell, ServerView};
 use alloc::format;
 use alloc::string::{String, ToString};
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::time::Duration;
 use zebu_protocol::collections::BTreeMap;
@@ -38,7 +40,7 @@ impl Raft {
         let electing = self.leader.is_none();
         let cell = |(index, entry): (usize, &super::Entry)| LogCell {
             zxid: entry.at,
-            label: entry.write.to_string(),
+            transaction: Arc::new(entry.write.transaction()),
             synced: true,
             acked: true,
             committed: index < self.commit,
@@ -53,6 +55,7 @@ impl Raft {
             stage: if electing { Stage::Electing } else { Stage::Broadcast },
             about: String::new(),
             facts: self.facts(),
+            figures: self.figures(),
             badge: Some((Fact::Term, self.disk.term.to_string())),
             beside: Some(match &self.state {
                 State::Candidate(votes) => (Fact::Votes, self.share(votes.len())),
@@ -75,6 +78,16 @@ impl Raft {
                 (Timer::Election, Duration::from_millis(self.timeout), Duration::from_millis(HEARTBEAT * 3 / 2))
             }),
         }
+    }
+
+    fn figures(&self) -> ProtocolFigures {
+        let timeout = Duration::from_millis(self.timeout);
+        let (votes, election_timeout) = match &self.state {
+            State::Follower => (None, Some(timeout)),
+            State::Candidate(votes) => (Some(votes.len()), Some(timeout)),
+            State::Leader(_) => (None, None),
+        };
+        ProtocolFigures { votes, election_timeout, ..ProtocolFigures::default() }
     }
 
     fn share(&self, have: usize) -> String {

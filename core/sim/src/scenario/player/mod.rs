@@ -10,7 +10,7 @@ use crate::scenario::facts::Facts;
 use crate::scenario::{Action, Condition, Run, RunAction, Selector};
 use crate::sim::command::Command;
 use crate::sim::timed_fault::FaultChange;
-use crate::sim::trace::{TraceEvent, TraceRecord};
+use crate::sim::typed::trace::{TraceEvent, TraceRecord};
 use crate::sim::view::Place;
 use crate::sim::{Stepped, WorldSpec};
 use alloc::format;
@@ -132,7 +132,12 @@ impl Player {
     }
 
     /// The records since the last call.
-    pub fn trace(&mut self) -> Vec<TraceRecord> {
+    pub fn trace(&mut self) -> Vec<crate::sim::trace::TraceRecord> {
+        crate::sim::typed::released(self.typed_trace())
+    }
+
+    #[doc(hidden)]
+    pub fn typed_trace(&mut self) -> Vec<TraceRecord> {
         self.collect();
         core::mem::take(&mut self.records)
     }
@@ -303,7 +308,7 @@ impl Player {
     }
 
     fn collect(&mut self) {
-        for record in self.world.trace() {
+        for record in self.world.typed_trace() {
             self.take_record(record);
         }
     }
@@ -314,12 +319,13 @@ impl Player {
                 self.facts.synced_by.entry(*server).or_default().push(*kind);
             }
             TraceEvent::WatchFired { path, .. } => self.facts.fired.push(path.clone()),
-            TraceEvent::Delivered { to: Place::Server(id), kind, .. } => {
+            TraceEvent::Delivered { to: Place::Server(id), message, .. } => {
+                let kind = message.kind.name();
                 let kinds = self.facts.handled.entry(*id).or_default();
                 match kinds.get_mut(kind) {
                     Some(count) => *count += 1,
                     None => {
-                        kinds.insert(kind.clone(), 1);
+                        kinds.insert(kind.into(), 1);
                     }
                 }
             }
@@ -328,7 +334,7 @@ impl Player {
             }
             _ => {}
         }
-        self.digest.value(&record);
+        self.digest.value(&crate::sim::trace::TraceRecord::from(record.clone()));
         self.records.push(record);
     }
 }

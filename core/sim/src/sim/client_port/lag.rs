@@ -5,7 +5,7 @@
 
 use crate::sim::World;
 use crate::sim::queue::Due;
-use crate::sim::trace::TraceEvent;
+use crate::sim::typed::trace::TraceEvent;
 use crate::sim::view::Place;
 use alloc::collections::VecDeque;
 use alloc::format;

@@ -8,7 +8,7 @@ use crate::sim::actor::Actor;
 use crate::sim::command::{ClientId, Command};
 use crate::sim::queue::Due;
 use crate::sim::rule::Rule;
-use crate::sim::trace::TraceEvent;
+use crate::sim::typed::trace::TraceEvent;
 use crate::sim::view::Place;
 use crate::sim::{CommandError, World};
 use alloc::format;
@@ -18,6 +18,7 @@ use core::time::Duration;
 use zebu_client::client::{Credential, command_line};
 use zebu_protocol::id::ServerId;
 use zebu_protocol::wire::client::Request;
+use zebu_stream::message::ClientRequest;
 
 impl World {
     /// Carries out a command, between two events.
@@ -332,8 +333,9 @@ impl World {
     /// Queues a request of a client. It is sent at once if the client is connected.
     pub(crate) fn ask(&mut self, id: ClientId, request: Request, line: String) {
         let Some(actor) = self.clients.get_mut(&id) else { return };
-        actor.asked(None, line.clone());
-        actor.waiting.push_back((request, line));
+        let shown = ClientRequest::new(&line, request.clone());
+        actor.asked(None, shown.clone());
+        actor.waiting.push_back((request, shown));
         self.flush_client(id);
     }
 

@@ -2,7 +2,7 @@
 
 use crate::sim::client_events::REDIAL;
 use crate::sim::command::ClientId;
-use crate::sim::trace::TraceEvent;
+use crate::sim::typed::trace::TraceEvent;
 use crate::sim::{CommandError, World};
 use alloc::format;
 use alloc::string::ToString;
@@ -12,6 +12,7 @@ use zebu_client::recipe::{Output, Recipe, RecipeCommand, Spec, SpecError};
 use zebu_protocol::id::Zxid;
 use zebu_protocol::time::Instant;
 use zebu_protocol::wire::client::{Request, Response};
+use zebu_stream::message::ClientRequest;
 
 impl World {
     pub(in crate::sim) fn check_recipe_start(&self, id: ClientId, line: &str) -> Result<(), CommandError> {
@@ -69,16 +70,17 @@ impl World {
         let now = self.now;
         let Some(actor) = self.clients.get_mut(&id) else { return };
         let text = format!("{} {}", command_line::name(&request), command_line::label(&request));
+        let shown = ClientRequest::new(&text, request.clone());
         let mut out = Vec::new();
         let Ok(xid) = actor.client.ask(now, request, &mut out) else {
             // It is told about the end of the connection or the session separately.
             return;
         };
         actor.recipe_xid = Some(xid);
-        actor.asked(Some(xid), text.clone());
-        actor.lines.insert(xid, text.clone());
+        actor.asked(Some(xid), shown.clone());
+        actor.lines.insert(xid, shown.clone());
         let server = Some(actor.home);
-        self.record(|| TraceEvent::Asked { client: id, server, line: text });
+        self.record(|| TraceEvent::Asked { client: id, server, request: shown });
         self.client_outputs(id, out);
     }
 

@@ -1,16 +1,16 @@
 //! Carries out a [`Fault`].
 
 use crate::sim::fault::{ActiveFaults, Fault, MAX_DURATION_MS, MessageAct, RandomFaults, TimerAct};
-use crate::sim::label::Described;
 use crate::sim::net::Position;
 use crate::sim::process::Process;
 use crate::sim::queue::Due;
-use crate::sim::trace::{LossReason, TraceEvent};
+use crate::sim::typed::trace::{LossReason, TraceEvent};
 use crate::sim::view::Place;
 use crate::sim::{CommandError, World};
 use alloc::boxed::Box;
 use core::time::Duration;
 use zebu_protocol::id::ServerId;
+use zebu_stream::message::Message;
 
 impl World {
     /// Carries out a fault that [`World::validate_fault`] has accepted.
@@ -147,8 +147,8 @@ impl World {
     /// Applies the first rule that matches a new message, and removes the rule.
     pub(in crate::sim) fn apply_rules(&mut self, id: u64) {
         let Some((Position { conn, towards, from, to, .. }, packet)) = self.net.find_message(id) else { return };
-        let Described { kind, label, .. } = self.describe(conn, towards, packet);
-        let Some(act) = self.faults.take_rule(from, to, &kind, &label) else { return };
+        let Message { kind, subject, .. } = self.describe(conn, towards, packet);
+        let Some(act) = self.faults.take_rule(from, to, kind.name(), &subject.label()) else { return };
 
         self.record(|| TraceEvent::Caught { id, from, to, kind, act });
         if act == MessageAct::Drop {

@@ -3,7 +3,7 @@
 
 use crate::sim::World;
 use crate::sim::command::Command;
-use crate::sim::trace::TraceEvent;
+use crate::sim::typed::trace::TraceEvent;
 use alloc::format;
 use core::time::Duration;
 use zebu_protocol::config::Ensemble;

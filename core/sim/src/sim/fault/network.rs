@@ -3,7 +3,7 @@
 
 use crate::sim::World;
 use crate::sim::net::ConnKind;
-use crate::sim::trace::{LossReason, TraceEvent};
+use crate::sim::typed::trace::{LossReason, TraceEvent};
 use crate::sim::view::Place;
 use alloc::format;
 use zebu_protocol::id::{ConnId, ServerId};

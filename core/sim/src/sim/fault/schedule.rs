@@ -5,7 +5,7 @@ use crate::sim::command::Command;
 use crate::sim::fault::network::DeadConnections;
 use crate::sim::fault::{FailureMode, FailureModes};
 use crate::sim::spec::{Hazards, Span, WorldSpec};
-use crate::sim::trace::TraceEvent;
+use crate::sim::typed::trace::TraceEvent;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;

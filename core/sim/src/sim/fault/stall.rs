@@ -2,7 +2,7 @@
 
 use crate::sim::World;
 use crate::sim::queue::Due;
-use crate::sim::trace::TraceEvent;
+use crate::sim::typed::trace::TraceEvent;
 use crate::sim::view::Place;
 use alloc::format;
 use core::time::Duration;

@@ -75,8 +75,7 @@ impl Sweep {
     fn finish(&self, seed: u64, trace: bool, show: &mut dyn FnMut(&TraceRecord)) -> SeedOutcome {
         let mut world = World::new(draw(WorldSpec { trace, ..self.spec(seed) }));
         while world.is_sweeping() && world.step().is_some() {
-            world.records.iter().for_each(&mut *show);
-            world.records.clear();
+            world.trace().iter().for_each(&mut *show);
         }
         let checks = world.checks();
         SeedOutcome {

@@ -14,9 +14,9 @@ use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::scenario::{Run, Text};
-use zebu_core::sim::trace::{TraceEvent, TraceRecord};
-use zebu_core::sim::view::protocol::StepKind;
 use zebu_core::time::Instant;
+use zebu_core::typed::trace::{TraceEvent, TraceRecord};
+use zebu_core::typed::view::protocol::StepKind;
 
 /// Seconds that the passages of a lesson share, at normal speed.
 const ALL_PASSAGES: f64 = 100.0;

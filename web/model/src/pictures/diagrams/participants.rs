@@ -6,14 +6,17 @@ use super::sheet::{self, Sheet, Tally};
 use crate::action::View;
 use crate::drawing::parts::{self, EntryState};
 use crate::drawing::{Anchor, Group, point};
-use crate::follow::message;
 use crate::geometry::{Area, Point};
 use crate::pictures::Scene;
 use crate::texts::Key;
+use crate::texts::messages;
 use zebu_core::id::ServerId;
+use zebu_core::id::Zxid;
 use zebu_core::sim::spec::Protocol;
-use zebu_core::sim::view::ServerView;
-use zebu_core::sim::view::protocol::{Fact, ProtocolStep, Stage, StepKind};
+use zebu_core::typed::step::ProtocolStep;
+use zebu_core::typed::step::StepValue;
+use zebu_core::typed::view::ServerView;
+use zebu_core::typed::view::protocol::{Stage, StepKind};
 
 /// The state of a server in one phase of a transaction.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -57,8 +60,8 @@ struct Progress {
 }
 
 struct Transaction<'a> {
-    id: &'a str,
-    write: &'a str,
+    id: Zxid,
+    write: &'a zebu_core::typed::message::Transaction,
     participants: usize,
     /// Oldest first.
     steps: Vec<(ServerId, &'a ProtocolStep)>,
@@ -84,6 +87,7 @@ pub fn draw(scene: &Scene<'_>) -> Group {
 
     sheet.write_detail(&mut root, above(data), ("soft-text", &texts.t(Key::CommitData)));
     for (index, Transaction { id, write, .. }) in transactions.iter().enumerate() {
+        let write = &messages::transaction(texts, write);
         let long = texts.fill(Key::CommitTransaction, &[("id", id), ("write", write)]);
         let title = if sheet.fits(&long, block(index).width()) { long } else { format!("{id} · {write}") };
         sheet.write(&mut root, above(block(index)), sheet.size, Anchor::Middle, ("bold-text", &title));
@@ -94,7 +98,7 @@ pub fn draw(scene: &Scene<'_>) -> Group {
         for (index, transaction) in transactions.iter().enumerate() {
             row.add(transaction.track(&sheet, server, block(index), phases));
         }
-        row.add(stored(&sheet, server, newest.write, data));
+        row.add(stored(&sheet, server, newest.write.path(), data));
     });
 
     let troubled = transactions.iter().find(|transaction| transaction.trouble(scene).is_some());
@@ -105,26 +109,28 @@ pub fn draw(scene: &Scene<'_>) -> Group {
 /// The newest transaction, and before it one that still binds a server, or else the previous one.
 fn transactions<'a>(scene: &Scene<'a>) -> Vec<Transaction<'a>> {
     let begun = || events::steps(scene.events).map(|(_, step)| step).filter(|step| step.kind == StepKind::Begins);
-    let states = || scene.view.servers.iter().filter_map(|server| server.protocol.as_ref());
-    let binding = begun().skip(1).find(|step| states().any(|state| state.stage.binds() && state.about == step.id));
+    let bound =
+        || scene.view.servers.iter().filter(|server| server.protocol.as_ref().is_some_and(|state| state.stage.binds()));
+    let binding = begun().skip(1).find(|step| bound().any(|server| server.figures.transaction == step.zxid()));
 
     let shown = [binding.or_else(|| begun().nth(1)), begun().next()].into_iter().flatten();
     let transaction = |begin: &'a ProtocolStep| {
         let mut steps: Vec<_> = events::steps(scene.events).filter(|(_, step)| step.id == begin.id).collect();
         steps.reverse();
-        Transaction { id: &begin.id, write: &begin.value, participants: begin.by.len(), steps }
+        let StepValue::Write(write) = &begin.value else { return None };
+        Some(Transaction { id: begin.zxid()?, write, participants: begin.by.len(), steps })
     };
-    shown.map(transaction).collect()
+    shown.filter_map(transaction).collect()
 }
 
 impl Transaction<'_> {
     fn progress(&self, server: &ServerView) -> Progress {
         let mut progress = Progress::default();
-        let waiting = roster::fact(server, Fact::Waiting).unwrap_or_default();
+
         for (_, step) in self.steps.iter().filter(|(at, _)| *at == server.id) {
             match step.kind {
                 StepKind::Begins => progress.vote = Some(Mark::Asked),
-                StepKind::WaitsForLock if waiting.split(' ').any(|id| id == self.id) => {
+                StepKind::WaitsForLock if server.figures.waiting.contains(&self.id) => {
                     progress.vote = Some(Mark::WaitsForLock)
                 }
                 StepKind::VotesYes => progress.vote = Some(Mark::Yes),
@@ -134,14 +140,16 @@ impl Transaction<'_> {
                 StepKind::DecidesAbort | StepKind::Aborts => progress.decision = Some(Mark::Abort),
                 StepKind::TakesOver => progress.source = Some(server.id),
                 StepKind::Finishes => {
-                    progress.decision = Some(if step.value == "COMMIT" { Mark::Commit } else { Mark::Abort });
+                    let commits = step.value == StepValue::Decision { commits: true };
+                    progress.decision = Some(if commits { Mark::Commit } else { Mark::Abort });
                     progress.source = step.by.first().copied();
                 }
                 _ => {}
             }
         }
 
-        let stage = server.protocol.as_ref().filter(|state| state.about == self.id).map(|state| state.stage);
+        let is_current = server.figures.transaction == Some(self.id);
+        let stage = if is_current { server.protocol.as_ref().map(|state| state.stage) } else { None };
         progress.decision = progress.decision.or(match (stage, progress.vote) {
             (Some(Stage::Blocked), _) => Some(Mark::Blocked),
             (Some(Stage::Aborted), _) => Some(Mark::Abort),
@@ -168,7 +176,7 @@ impl Transaction<'_> {
             None => String::new(),
         };
 
-        let is_faded = message::zxid(self.id).is_some_and(|id| sheet.scene.highlight.fades_zxid(id));
+        let is_faded = sheet.scene.highlight.fades_zxid(self.id);
         let mut track = Group::new(self.id, "").class_if(is_faded, "is-faded");
         let mut previous = None;
         for (index, mark) in marks.iter().enumerate() {
@@ -211,10 +219,10 @@ impl Transaction<'_> {
     }
 }
 
-/// The row that a server has locked, or else the one that `write` is about.
-fn stored(sheet: &Sheet<'_>, server: &ServerView, write: &str, area: Area) -> Group {
-    let locks = roster::fact(server, Fact::Locks);
-    let path = locks.unwrap_or(write).split(['=', ' ']).next().unwrap_or_default();
+/// The row that a server has locked, or else the one that is written.
+fn stored(sheet: &Sheet<'_>, server: &ServerView, written: Option<&str>, area: Area) -> Group {
+    let locks = server.figures.locked_rows.first().map(String::as_str);
+    let path = locks.or(written).unwrap_or_default();
     let value = match server.tree.iter().find(|row| row.path == path) {
         Some(row) => format!("{path}={}", row.data),
         None => locks.map_or("–", |_| path).into(),

@@ -10,10 +10,13 @@ use crate::geometry::Area;
 use crate::pictures::Scene;
 use crate::pictures::colours::epoch_class;
 use crate::texts::Key;
+use crate::texts::{messages, protocols};
 use zebu_core::collections::order;
 use zebu_core::id::{Epoch, ServerId};
-use zebu_core::sim::view::protocol::{Fact, ProtocolStep, StepKind};
-use zebu_core::sim::view::{LogCell, ServerView};
+use zebu_core::typed::step::ProtocolStep;
+use zebu_core::typed::step::StepValue;
+use zebu_core::typed::view::protocol::{Fact, StepKind};
+use zebu_core::typed::view::{LogCell, ServerView};
 
 /// The most proposal numbers that are shown, and the width of each in type sizes.
 const MAX_COLUMNS: usize = 4;
@@ -96,18 +99,18 @@ impl Attempt<'_> {
         })?;
 
         let is_refusal = matches!(step.kind, StepKind::RefusesPrepare | StepKind::RefusesAccept);
-        // A promise carries the accepted proposal as `(number, value)`.
+
         let promise = own().find(|step| step.kind == StepKind::Promises);
-        let named = promise.and_then(|step| step.value.strip_suffix(')')?.split_once(", "));
+        let named = promise.map(|step| &step.value);
         let detail = match (step.kind, named) {
             _ if is_refusal => texts.t(Key::PromisesTooLow),
             (StepKind::Prepares, _) => texts.t(Key::PromisesAsksFor),
             (StepKind::Adopts, _) => texts.t(Key::PromisesAdopted),
-            (_, Some((_, value))) => texts.fill(Key::PromisesNamed, &[("value", &value)]),
-            (_, None) => String::new(),
+            (_, Some(StepValue::Accepted { value, .. })) => texts.fill(Key::PromisesNamed, &[("value", &value)]),
+            _ => String::new(),
         };
 
-        let main = texts.fill(key, &[("value", &step.value)]);
+        let main = texts.fill(key, &[("value", &protocols::step_value(texts, &step.value))]);
         let card = sheet.card(&self.number.to_string(), area, state, main.trim_end(), &detail);
         Some(card.class(if is_refusal { "diagram-alarm" } else { self.colour() }))
     }
@@ -120,7 +123,10 @@ fn knowledge(sheet: &Sheet<'_>, server: &ServerView, area: Area) -> Group {
     let chosen = fact(Fact::Chosen, Key::PromisesLearned);
     let class = if chosen.is_some() { "good-text" } else { "bold-text" };
     let own = fact(Fact::OwnValue, if chosen.is_some() { Key::PromisesWanted } else { Key::PromisesWants });
-    let held = server.log.last().map(|cell| say(Key::PromisesHolds, &cell.label));
+    let held = server
+        .log
+        .last()
+        .map(|cell| say(Key::PromisesHolds, &messages::transaction(sheet.scene.texts, &cell.transaction)));
 
     let mut lines = [chosen.or(held), own, fact(Fact::Promised, Key::PromisesBound)].into_iter().flatten();
     let (main, detail) = (lines.next().unwrap_or_default(), lines.next().unwrap_or_default());
@@ -149,7 +155,8 @@ fn verdict(sheet: &Sheet<'_>, area: Area) -> Group {
         have if have < need => ("bold-text", Key::PromisesNotChosen),
         _ => ("good-text", Key::PromisesChosen),
     };
-    let (value, voters) = (best.map_or("", |cell| &cell.label), roster::voters(view));
+    let value = best.map(|cell| messages::transaction(texts, &cell.transaction)).unwrap_or_default();
+    let voters = roster::voters(view);
     let sentence = texts.fill(key, &[("value", &value), ("have", &answered.len()), ("n", &voters)]);
     sheet.verdict("verdict", area, Some(Tally { answered: &answered, need, voters }), (class, &sentence))
 }

@@ -1,13 +1,15 @@
 //! The quorums that have decided something in a run.
 
 use super::events::{self, MAX_EVENTS};
-use crate::follow::message;
 use crate::history::event_index::Entry;
+use crate::texts::protocols;
 use crate::texts::{Key, Texts};
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::sim::trace::TraceEvent;
-use zebu_core::sim::view::protocol::{ProtocolStep, RaftStep, StepKind};
+use zebu_core::typed::step::ProtocolStep;
+use zebu_core::typed::step::{StepId, StepValue};
+use zebu_core::typed::trace::TraceEvent;
+use zebu_core::typed::view::protocol::{RaftStep, StepKind};
 
 /// What a quorum has done.
 #[derive(Clone, Copy)]
@@ -15,9 +17,9 @@ pub enum Decision<'a> {
     Elected(ServerId),
     Committed(Zxid),
     /// In Paxos: a number.
-    Promised(&'a str),
+    Promised(StepId),
     /// In Paxos: a value.
-    Accepted(&'a str),
+    Accepted(&'a StepValue),
 }
 
 /// The servers that made a decision.
@@ -32,8 +34,8 @@ impl Quorum<'_> {
         let (key, what) = match self.decision {
             Decision::Elected(leader) => (Key::MajoritiesElected, leader.to_string()),
             Decision::Committed(zxid) => (Key::MajoritiesCommitted, zxid.to_string()),
-            Decision::Promised(number) => (Key::MajoritiesPromised, number.into()),
-            Decision::Accepted(value) => (Key::MajoritiesAccepted, value.into()),
+            Decision::Promised(number) => (Key::MajoritiesPromised, number.to_string()),
+            Decision::Accepted(value) => (Key::MajoritiesAccepted, protocols::step_value(texts, value)),
         };
         texts.fill(key, &[("n", &self.members.len()), ("what", &what)])
     }
@@ -53,7 +55,7 @@ pub fn last_election(events: &[Entry]) -> Option<Quorum<'_>> {
             }
             TraceEvent::ProtocolStep { server, what } => match what.kind {
                 StepKind::Established => (Decision::Elected(*server), &what.by),
-                StepKind::Adopts | StepKind::FreeToPropose => (Decision::Promised(&what.id), &what.by),
+                StepKind::Adopts | StepKind::FreeToPropose => (Decision::Promised(what.id), &what.by),
                 _ => return None,
             },
             _ => return None,
@@ -76,9 +78,8 @@ pub fn last_write(events: &[Entry], need: usize) -> Option<Quorum<'_>> {
                 Decision::Accepted(&what.value),
                 Some(acceptors(earlier, *server, what)).filter(|all| all.len() >= need)?,
             ),
-            TraceEvent::ProtocolStep { what, .. } => {
-                let (RaftStep::Commits, entry) = what.raft()? else { return None };
-                (Decision::Committed(message::zxid(entry)?), what.by.clone())
+            TraceEvent::ProtocolStep { what, .. } if what.raft == Some(RaftStep::Commits) => {
+                (Decision::Committed(what.zxid()?), what.by.clone())
             }
             _ => return None,
         };

@@ -10,12 +10,12 @@ use crate::pictures::colours::epoch_class;
 use crate::texts::{Key, Texts};
 use zebu_core::collections::order;
 use zebu_core::protocol_event::{ProtocolEvent, StandDown};
-use zebu_core::sim::fault::Upcoming;
-use zebu_core::sim::trace::TraceEvent;
-use zebu_core::sim::view::protocol::{Fact, RaftStep};
-use zebu_core::sim::view::{ClientView, DisplayState, Place, ServerView};
 use zebu_core::status::TimerKind;
 use zebu_core::time::Instant;
+use zebu_core::typed::trace::TraceEvent;
+use zebu_core::typed::view::Upcoming;
+use zebu_core::typed::view::protocol::RaftStep;
+use zebu_core::typed::view::{ClientView, DisplayState, Place, ServerView};
 
 /// Sessions fill the diagram up to this many rows. At least one is shown.
 const MAX_ROWS: usize = 9;
@@ -101,7 +101,7 @@ fn zookeeper_timer(scene: &Scene<'_>, server: &ServerView) -> Option<Countdown> 
 fn compared_timer(scene: &Scene<'_>, server: &ServerView, upcoming: &[Upcoming]) -> Option<Countdown> {
     let timers = upcoming.iter().filter(|next| next.message.is_none()).map(|next| &next.event);
     let mut own = timers.filter(|event| event.place == Place::Server(server.id) && server.state != DisplayState::Down);
-    let Some(timeout) = roster::fact(server, Fact::ElectionTimeout) else {
+    let Some(timeout) = server.figures.election_timeout else {
         let next = own.next()?;
         return Some(Countdown::new(
             scene,
@@ -111,9 +111,8 @@ fn compared_timer(scene: &Scene<'_>, server: &ServerView, upcoming: &[Upcoming])
         ));
     };
 
-    let whole = timeout.trim_end_matches(" ms").parse::<u64>().ok().map(|ms| ms * 1000);
-    let election = own.find(|event| event.what.ends_with("election"))?;
-    Some(Countdown::new(scene, Key::TimersElection, election.at, whole))
+    let whole = u64::try_from(timeout.as_micros()).ok();
+    Some(Countdown::new(scene, Key::TimersElection, server.figures.election_at?.max(scene.view.at), whole))
 }
 
 fn session_timer(scene: &Scene<'_>, client: &ClientView) -> Option<Countdown> {
@@ -146,7 +145,7 @@ fn timed_out(scene: &Scene<'_>, wanted: &ServerView) -> usize {
             matches!(why, StandDown::LeaderSilent | StandDown::NoQuorumInTime)
         }
         TraceEvent::ProtocolStep { server, what } if *server == wanted.id => {
-            matches!(what.raft(), Some((RaftStep::StartsElection | RaftStep::SplitVote, _)))
+            matches!(what.raft, Some(RaftStep::StartsElection | RaftStep::SplitVote))
         }
         _ => false,
     });

@@ -5,16 +5,16 @@ use super::Canvas;
 use crate::action::{Action, Target};
 use crate::drawing::parts::{self, EntryState};
 use crate::drawing::{Anchor, Group, point, text};
-use crate::follow::message::is_session;
 use crate::follow::reaction::{Cause, Change};
 use crate::follow::rules::Topic;
 use crate::geometry::{Area, Point};
 use crate::pictures::colours::{candidate_class, epoch_class};
 use crate::pictures::timer_arc;
+use crate::texts::messages;
 use crate::texts::states::state_word;
 use crate::texts::{Key, protocols};
 use zebu_core::id::{ServerId, Zxid};
-use zebu_core::sim::view::{DisplayState, LogCell, Place, ServerView};
+use zebu_core::typed::view::{DisplayState, LogCell, Place, ServerView};
 
 const MAX_ENTRIES: usize = 3;
 
@@ -254,9 +254,15 @@ impl Canvas<'_> {
         let shows_numbers = matches!(self.topic, Topic::Election | Topic::Recovery) || self.scene.options.details;
 
         let mut entries = Vec::new();
-        for cell in server.log.iter().rev().filter(|cell| shows_numbers || !is_session(&cell.label)).take(MAX_ENTRIES) {
-            let has_path = !shows_numbers && cell.label.contains('/');
-            let content = if has_path { cell.label.clone() } else { cell.zxid.to_string() };
+        for cell in
+            server.log.iter().rev().filter(|cell| shows_numbers || !cell.transaction.is_session()).take(MAX_ENTRIES)
+        {
+            let has_path = !shows_numbers && cell.transaction.path().is_some();
+            let content = if has_path {
+                messages::transaction(self.scene.texts, &cell.transaction)
+            } else {
+                cell.zxid.to_string()
+            };
             let width =
                 (text::width(&content, size) + size * 0.6).min(if entries.is_empty() { room } else { f64::MAX });
             if width > room {

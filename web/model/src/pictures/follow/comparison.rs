@@ -10,7 +10,7 @@ use crate::pictures::servers::islands::is_voter;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::VoteCriterion;
-use zebu_core::sim::view::Place;
+use zebu_core::typed::view::Place;
 use zebu_core::wire::notification::Vote;
 
 /// Width and height of the comparison, and the height of one of its rows, in type sizes.

@@ -5,7 +5,7 @@ use crate::pictures::Scene;
 use crate::pictures::servers::arrangement::Room;
 use crate::pictures::servers::home;
 use zebu_core::sim::command::ClientId;
-use zebu_core::sim::view::Place;
+use zebu_core::typed::view::Place;
 
 /// Width and height in type sizes: of a card with tree and disk, of one with only the role, and of a client with its words.
 const CARD: (f64, f64) = (11.0, 6.7);

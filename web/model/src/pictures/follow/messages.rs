@@ -3,13 +3,15 @@
 use super::Canvas;
 use crate::drawing::{Anchor, Group, parts, text};
 use crate::follow::Progress;
-use crate::follow::message::{Meaning, is_session};
+use crate::follow::message::Meaning;
 use crate::follow::rules::Topic;
 use crate::geometry::{Area, Point};
 use crate::history::messages::SentMessage;
 use crate::pictures::colours::candidate_class;
 use crate::texts::Key;
-use zebu_core::sim::view::{DisplayState, Flight, Place};
+use crate::texts::messages;
+use zebu_core::typed::message::Message;
+use zebu_core::typed::view::{DisplayState, Flight, Place};
 
 /// The most other messages, and the widest text on one in type sizes.
 const MAX_OTHERS: usize = 12;
@@ -30,7 +32,7 @@ impl<'a> Canvas<'a> {
         let (from, to) = self.layout.ends(message.from, message.to)?;
         let tip = to.towards(from, (self.layout.size * 0.3 / from.distance(to).max(1.0)).min(1.0));
 
-        let mut way = Group::new(format!("way-{}", message.id), self.colour(Meaning::of(message)));
+        let mut way = Group::new(format!("way-{}", message.id), self.colour(message.meaning()));
         way.line("follow-way", &[from, tip]);
         parts::arrowhead(&mut way, "follow-way", from, tip, self.layout.size * 0.6);
         Some(way)
@@ -40,8 +42,8 @@ impl<'a> Canvas<'a> {
     pub(super) fn followed_message(&mut self) -> Option<(Group, bool)> {
         let (message, progress) = self.message()?;
         let (from, to) = self.layout.ends(message.from, message.to)?;
-        let (meaning, size) = (Meaning::of(message), self.layout.size);
-        let label = self.label(meaning, &message.kind, &message.label, size);
+        let (meaning, size) = (message.meaning(), self.layout.size);
+        let label = self.label(&message.message, size);
 
         let rest = self.rest((from, to), &ARRIVED, &label, size);
         let end = rest.unwrap_or(from.towards(to, ARRIVED[0]));
@@ -58,11 +60,13 @@ impl<'a> Canvas<'a> {
 
         let mut layer = Group::new("messages", "");
         let mut shown = zebu_core::collections::BTreeSet::new();
-        let different = flights.filter(|flight| shown.insert((flight.from, flight.to, &flight.kind, &flight.label)));
+        let different = flights.filter(|flight| {
+            shown.insert((flight.from, flight.to, messages::message(self.scene.texts, &flight.message)))
+        });
         for flight in different.take(MAX_OTHERS).collect::<Vec<_>>() {
             let Some((from, to)) = self.layout.ends(flight.from, flight.to) else { continue };
-            let meaning = Meaning::of_flight(flight);
-            let label = self.label(meaning, &flight.kind, &flight.label, size);
+            let meaning = Meaning::of(&flight.message);
+            let label = self.label(&flight.message, size);
             let rest = self.rest((from, to), &WAITING, &label, size);
 
             let dots = WAITING.map(|share| Area::around(from.towards(to, share), size * 0.8, size * 0.8));
@@ -79,10 +83,10 @@ impl<'a> Canvas<'a> {
         let server = |place| self.scene.view.servers.iter().find(|server| Place::Server(server.id) == place);
         let is_of_session = |zxid| {
             server(flight.from)
-                .is_some_and(|server| server.log.iter().any(|cell| cell.zxid == zxid && is_session(&cell.label)))
+                .is_some_and(|server| server.log.iter().any(|cell| cell.zxid == zxid && cell.transaction.is_session()))
         };
-        match Meaning::of_flight(flight) {
-            _ if flight.heartbeat => false,
+        match Meaning::of(&flight.message) {
+            _ if flight.message.is_heartbeat => false,
             _ if !self.scene.world.spec().protocol.is_zookeeper() => true,
             Meaning::Vote(_) => server(flight.to).is_some_and(|server| server.state == DisplayState::Looking),
             Meaning::AckHistory => server(flight.from).is_some_and(|server| !server.serving),
@@ -92,14 +96,14 @@ impl<'a> Canvas<'a> {
         }
     }
 
-    fn label(&self, meaning: Meaning, kind: &str, label: &str, size: f64) -> String {
+    fn label(&self, message: &Message, size: f64) -> String {
         let words = if self.scene.options.details {
-            format!("{kind} {label}")
-        } else if let (Meaning::Proposal(zxid), Topic::Recovery) = (meaning, self.topic) {
+            messages::message(self.scene.texts, message)
+        } else if let (Meaning::Proposal(zxid), Topic::Recovery) = (Meaning::of(message), self.topic) {
             // The disks show numbers here.
             self.scene.texts.fill(Key::FollowLabelForwarded, &[("what", &zxid)])
         } else {
-            self.wording().label(meaning, kind, label)
+            self.wording().label(message)
         };
         text::fit(words.trim_end(), size, size * MAX_WIDTH)
     }

@@ -22,7 +22,7 @@ use crate::pictures::servers::{home, request_and_result, subject};
 use crate::texts::Key;
 use layout::Layout;
 use zebu_core::id::ServerId;
-use zebu_core::sim::view::{ClientView, Place};
+use zebu_core::typed::view::{ClientView, Place};
 
 /// What all parts of the picture are drawn from.
 struct Canvas<'a> {

@@ -3,13 +3,12 @@
 use super::Canvas;
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::follow::Progress;
-use crate::follow::message::Meaning;
 use crate::follow::reaction::{Cause, Reaction};
 use crate::follow::wording::name;
 use crate::geometry::{Area, Point};
 use crate::texts::Key;
 use zebu_core::collections::BTreeSet;
-use zebu_core::sim::view::Place;
+use zebu_core::typed::view::Place;
 
 /// The diagram has room for at least so many moments, so that the first arrows are as steep as the last.
 const COLUMNS: usize = 12;
@@ -80,7 +79,7 @@ impl Canvas<'_> {
     fn step(&self, reaction: &Reaction, grid: &Grid, size: f64) -> Option<Group> {
         let (followed, progress) = self.followed()?;
         let is_last = reaction.moment == followed.reaction.moment;
-        let colour = reaction.message().map_or("in-ink", |message| self.colour(Meaning::of(message)));
+        let colour = reaction.message().map_or("in-ink", |message| self.colour(message.meaning()));
         let mut step = Group::new(reaction.moment, "follow-step").class(colour).class_if(is_last, "is-last");
 
         let end = grid.at(reaction.place, reaction.moment)?;

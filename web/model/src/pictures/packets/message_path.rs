@@ -3,7 +3,7 @@
 use crate::drawing::text;
 use crate::geometry::{Area, Point};
 use crate::pictures::servers::Stage;
-use zebu_core::sim::view::{Flight, Place};
+use zebu_core::typed::view::{Flight, Place};
 
 /// Where a message stops on a cut link, as a share of its path: just before the cross.
 const CUT: f64 = 0.4;

@@ -4,16 +4,16 @@
 pub mod message_path;
 
 use crate::drawing::text::fit;
-use crate::follow::message::Meaning;
 use crate::geometry::{Area, Point, Taken};
-use crate::history::messages::{Side, last_name, readable};
-use crate::pictures::colours::{candidate_class, epoch_class};
+use crate::history::messages::Side;
+use crate::pictures::labelled::Labelled;
 use crate::pictures::servers::Stage;
 use std::fmt::Write;
 use std::rc::Rc;
 use zebu_core::collections::{BTreeMap, BTreeSet, order};
-use zebu_core::sim::view::{Flight, Place};
 use zebu_core::time::Instant;
+use zebu_core::typed::message::MessageKind;
+use zebu_core::typed::view::{Flight, Place};
 
 /// A message goes this far until its arrival has been handled, so that "arrived" and "handled" are told apart.
 pub const ALMOST: f64 = 0.85;
@@ -53,11 +53,11 @@ pub enum Density {
 
 impl Density {
     /// The density for so many messages in transit, not counting heartbeats.
-    pub fn of(loud: usize, too_fast: bool) -> Density {
-        match loud {
+    pub fn of(named: usize, too_fast: bool) -> Density {
+        match named {
             _ if too_fast => Density::Plain,
             0..=FULL_TEXT => Density::Full,
-            _ if loud <= SHORT_TEXT => Density::Short,
+            _ if named <= SHORT_TEXT => Density::Short,
             _ => Density::Many,
         }
     }
@@ -266,11 +266,11 @@ impl Layer {
     }
 
     /// Takes over what is under way at `now`. With `settled` (a jump in time), what has gone disappears at once.
-    pub fn update(&mut self, flights: &[Flight], now: Instant, stage: &Stage, settled: bool) -> Vec<Change> {
+    pub fn update(&mut self, flights: &[Labelled], now: Instant, stage: &Stage, settled: bool) -> Vec<Change> {
         self.taken = stage.taken.clone();
         let mut changes = Vec::new();
-        let loud = flights.iter().filter(|f| !f.heartbeat).count();
-        let alive: BTreeSet<u64> = flights.iter().map(|f| f.id).collect();
+        let named = flights.iter().filter(|labelled| labelled.name.is_some()).count();
+        let alive: BTreeSet<u64> = flights.iter().map(|labelled| labelled.flight.id).collect();
         let mut gone = Vec::new();
         for (id, (slot, sprite)) in &mut self.sprites {
             if alive.contains(id) {
@@ -289,14 +289,15 @@ impl Layer {
             self.free.insert(slot);
             changes.push(Change::Hide(slot));
         }
-        let density = Density::of(loud, self.too_fast);
+        let density = Density::of(named, self.too_fast);
         let rewrite = (density, stage.shows_zxids) != (self.density, self.shows_zxids);
         self.shows_zxids = stage.shows_zxids;
         self.density = density;
         // The number must fall well below the limit before messages are drawn one by one again, so that nothing
         // flickers.
         self.crowd = flights.len() > if self.crowd { CROWD * 3 / 4 } else { CROWD };
-        for flight in flights {
+        for labelled in flights {
+            let flight = &labelled.flight;
             let Some(ends) = stage.layout.ends(flight.from, flight.to) else { continue };
             let lit = stage.lit.get(&flight.id).copied();
             if !rewrite && self.sprites.get(&flight.id).is_some_and(|(_, s)| s.flies(flight, ends, lit)) {
@@ -307,18 +308,16 @@ impl Layer {
                 None => self.lane(flight, ends),
             };
             let size = stage.message_type;
-            let text = text(flight, density, stage.shows_zxids, |text| {
-                message_path::fits(ends, message_path::pill(text, size))
-            });
+            let text = text(labelled, density, |text| message_path::fits(ends, message_path::pill(text, size)));
             let pill = message_path::pill(&text, size);
             let apart = density == Density::Many || text.is_empty();
             let (from, to) = if apart { ends } else { message_path::ends(stage, ends, pill) };
             let shown = self.sprites.get(&flight.id).map(|(_, old)| old.shown).unwrap_or_default();
             let sprite = Sprite {
                 id: flight.id,
-                look: look(flight),
+                look: look(labelled),
                 text,
-                colour: colour(flight),
+                colour: labelled.colour,
                 lost: flight.lost,
                 lit,
                 size,
@@ -476,25 +475,17 @@ const VOTE_RANK: u8 = 3;
 /// Whose text comes first: what is picked, then what clients ask for, then writes; votes and greetings are many and alike.
 fn rank(flight: &Flight, lit: Option<Side>) -> u8 {
     let client = matches!(flight.from, Place::Client(_)) || matches!(flight.to, Place::Client(_));
-    match flight.kind.as_str() {
+    match flight.message.kind {
         _ if lit.is_some() => 0,
         _ if client => 1,
-        "VOTE" => VOTE_RANK,
-        "CONNECT" | "HELLO" => VOTE_RANK + 1,
+        MessageKind::Vote => VOTE_RANK,
+
         _ => 2,
     }
 }
 
-/// A vote has the colour of its candidate, and any other message that of its epoch.
-fn colour(flight: &Flight) -> &'static str {
-    match Meaning::of_flight(flight) {
-        Meaning::Vote(candidate) => candidate_class(candidate),
-        _ => flight.epoch.map_or("e0", epoch_class),
-    }
-}
-
-fn look(flight: &Flight) -> Look {
-    match (flight.heartbeat, flight.reply) {
+fn look(labelled: &Labelled) -> Look {
+    match (labelled.name.is_none(), labelled.flight.message.is_reply) {
         (true, _) => Look::Tick,
         (false, true) => Look::Reply,
         (false, false) => Look::Request,
@@ -502,43 +493,62 @@ fn look(flight: &Flight) -> Look {
 }
 
 /// As much of a message's text as there is room for: everything, type and first word, or the type alone.
-fn text(flight: &Flight, density: Density, with_zxids: bool, fits: impl Fn(&str) -> bool) -> String {
-    if flight.heartbeat || density == Density::Plain {
+fn text(labelled: &Labelled, density: Density, fits: impl Fn(&str) -> bool) -> String {
+    const LONGEST_SUBJECT: usize = 16;
+
+    let Labelled { name: Some(name), subject, .. } = labelled else { return String::new() };
+    if density == Density::Plain {
         return String::new();
     }
 
-    // A session's number means nothing to the eye, and is long.
-    let is_zxid = |word: &str| word.contains(':') && word.chars().all(|c| c.is_ascii_digit() || "(:)".contains(c));
-    let words =
-        readable(&flight.label).split(' ').filter(|word| !word.starts_with("0x") && (with_zxids || !is_zxid(word)));
-    let words: Vec<&str> = words.collect();
-    let whole = words.join(" ");
-    let whole = if whole.chars().count() > 16 { last_name(&whole) } else { whole };
-    let first = words.first().copied().filter(|word| !word.starts_with(char::is_alphabetic)).unwrap_or_default();
+    let whole = if subject.chars().count() > LONGEST_SUBJECT { last_name(subject) } else { subject.clone() };
+    let first = subject.split(' ').next().filter(|word| !word.starts_with(char::is_alphabetic)).unwrap_or_default();
 
     let labels = [whole.as_str(), first].into_iter().skip(usize::from(density != Density::Full));
-    let mut texts = labels.map(|label| fit(format!("{} {label}", flight.kind).trim_end(), 1.0, MAX_TEXT_LENGTH));
-    texts.find(|text| text.len() <= ALWAYS_FITS || fits(text)).unwrap_or_else(|| flight.kind.clone())
+    let mut texts = labels.map(|label| fit(format!("{name} {label}").trim_end(), 1.0, MAX_TEXT_LENGTH));
+    texts.find(|text| text.len() <= ALWAYS_FITS || fits(text)).unwrap_or_else(|| name.clone())
+}
+
+/// A long label with only the last name of its path, without its value: the front of a path says least.
+fn last_name(label: &str) -> String {
+    match label.split_once('/') {
+        Some((front, path)) => {
+            let path = path.split(['=', ' ']).next().unwrap_or_default();
+            match path.rsplit_once('/') {
+                Some((_, name)) => format!("{front}…/{name}"),
+                None => label.into(),
+            }
+        }
+        None => label.into(),
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::pictures::sample::five;
+    use crate::pictures::sample::{five, write};
     use crate::pictures::servers::tests::stage_of;
-    use zebu_core::id::{Epoch, ServerId};
-    use zebu_core::sim::view::WorldView;
+    use crate::texts::{Lang, Texts};
+    use std::sync::Arc;
+    use zebu_core::id::{Epoch, ServerId, Zxid};
+    use zebu_core::typed::message::{Message, Subject};
+    use zebu_core::typed::view::WorldView;
+
+    fn proposal(path: &str, value: &str) -> Arc<Message> {
+        let entry = Subject::Entry(Zxid::new(Epoch(2), 1), write(path, value));
+        Arc::new(Message::new(MessageKind::Proposal, entry).in_epoch(Epoch(2)))
+    }
+
+    fn labelled(flights: &[Flight]) -> Vec<Labelled> {
+        Labelled::all(&Texts::load(Lang::En), flights, false)
+    }
 
     fn flight(id: u64, from: i64, to: i64, sent: u64, due: u64) -> Flight {
         Flight {
             id,
             from: Place::Server(ServerId(from)),
             to: Place::Server(ServerId(to)),
-            kind: "PROPOSAL".into(),
-            label: "2:1 /x=B".into(),
-            epoch: Some(Epoch(2)),
-            reply: false,
-            heartbeat: false,
+            message: proposal("/x", "B"),
             sent: Instant(sent),
             due: Instant(due),
             lost: false,
@@ -561,7 +571,7 @@ mod tests {
     fn a_message_never_passes_the_last_mark_before_it_is_handled() {
         let (view, stage) = with(vec![flight(1, 3, 1, 1000, 2000)], 1000);
         let mut layer = Layer::default();
-        layer.update(&view.flights, view.at, &stage, false);
+        layer.update(&labelled(&view.flights), view.at, &stage, false);
         let sprite = layer.sprites().next().unwrap().1;
         let (a, b) = (sprite.from, sprite.to);
         let whole = a.distance(b);
@@ -574,8 +584,8 @@ mod tests {
     fn the_place_depends_on_the_time_alone() {
         let (view, stage) = with(vec![flight(1, 3, 1, 1000, 2000)], 1000);
         let (mut one, mut two) = (Layer::default(), Layer::default());
-        one.update(&view.flights, view.at, &stage, false);
-        two.update(&view.flights, view.at, &stage, false);
+        one.update(&labelled(&view.flights), view.at, &stage, false);
+        two.update(&labelled(&view.flights), view.at, &stage, false);
         for t in [1100.0, 1900.0, 1500.0] {
             poses(&one, t);
         }
@@ -586,14 +596,16 @@ mod tests {
     fn a_handled_message_enters_and_its_slot_is_used_again() {
         let (view, stage) = with(vec![flight(1, 3, 1, 1000, 2000)], 1000);
         let mut layer = Layer::default();
-        layer.update(&view.flights, view.at, &stage, false);
+        layer.update(&labelled(&view.flights), view.at, &stage, false);
         let (after, stage) = with(vec![], 2000);
-        assert!(layer.update(&after.flights, after.at, &stage, false).is_empty(), "it enters first");
+        assert!(layer.update(&labelled(&after.flights), after.at, &stage, false).is_empty(), "it enters first");
         assert!(layer.entering());
         assert!(layer.advance(ENTRY / 2.0).is_empty());
         assert_eq!(layer.advance(ENTRY), [0]);
         let (view, stage) = with(vec![flight(2, 3, 1, 2100, 3000)], 2100);
-        assert!(matches!(&layer.update(&view.flights, view.at, &stage, false)[..], [Change::Show(0, s)] if s.id == 2));
+        assert!(
+            matches!(&layer.update(&labelled(&view.flights), view.at, &stage, false)[..], [Change::Show(0, s)] if s.id == 2)
+        );
         assert_eq!(layer.slots(), 1);
     }
 
@@ -603,7 +615,7 @@ mod tests {
         let mut layer = Layer::default();
         for (n, crowd) in [(CROWD, false), (CROWD + 1, true), (CROWD * 3 / 4 + 1, true), (CROWD * 3 / 4, false)] {
             let (view, stage) = many(n);
-            layer.update(&view.flights, view.at, &stage, true);
+            layer.update(&labelled(&view.flights), view.at, &stage, true);
             assert_eq!(layer.is_crowd(), crowd, "{n}");
             let dots = layer.dots(1500.0, Motion::Full);
             assert!(dots.keys().all(|(look, colour, _)| (*look, *colour) == ("request", "e2")), "{dots:?}");
@@ -617,12 +629,13 @@ mod tests {
         // An election: each of five servers sends its vote to all others.
         let votes = (0..25).filter(|n| n / 5 != n % 5).map(|n| {
             let mut vote = flight(n, n as i64 / 5 + 1, n as i64 % 5 + 1, 1000 + n * 7, 2000 + n * 13);
-            (vote.kind, vote.label) = ("VOTE".into(), "5 (0:0)".into());
+            vote.message =
+                Arc::new(Message::new(MessageKind::Vote, Subject::Vote { candidate: ServerId(5), zxid: Zxid::ZERO }));
             vote
         });
         let (view, stage) = with(votes.collect(), 1000);
         let mut layer = Layer::default();
-        layer.update(&view.flights, view.at, &stage, true);
+        layer.update(&labelled(&view.flights), view.at, &stage, true);
         let mut most = 0;
         for now in (1000..2400).step_by(20) {
             let shown = layer.arranged(f64::from(now), Motion::Full);
@@ -646,9 +659,9 @@ mod tests {
     fn a_jump_in_time_leaves_no_ghosts() {
         let (view, stage) = with(vec![flight(1, 3, 1, 1000, 2000)], 1000);
         let mut layer = Layer::default();
-        layer.update(&view.flights, view.at, &stage, false);
+        layer.update(&labelled(&view.flights), view.at, &stage, false);
         let (after, stage) = with(vec![], 2000);
-        assert_eq!(layer.update(&after.flights, after.at, &stage, true), [Change::Hide(0)]);
+        assert_eq!(layer.update(&labelled(&after.flights), after.at, &stage, true), [Change::Hide(0)]);
         assert_eq!(poses(&layer, 2000.0), []);
     }
 
@@ -658,7 +671,7 @@ mod tests {
         lost.lost = true;
         let (view, stage) = with(vec![lost], 1000);
         let mut layer = Layer::default();
-        layer.update(&view.flights, view.at, &stage, false);
+        layer.update(&labelled(&view.flights), view.at, &stage, false);
         assert!(!poses(&layer, 1200.0)[0].stopped);
         let end = poses(&layer, 1990.0)[0];
         assert!(end.stopped);
@@ -669,10 +682,10 @@ mod tests {
     #[test]
     fn request_and_reply_pass_each_other() {
         let mut back = flight(2, 1, 3, 1000, 2000);
-        back.reply = true;
+        Arc::make_mut(&mut back.message).is_reply = true;
         let (view, stage) = with(vec![flight(1, 3, 1, 1000, 2000), back], 1000);
         let mut layer = Layer::default();
-        layer.update(&view.flights, view.at, &stage, false);
+        layer.update(&labelled(&view.flights), view.at, &stage, false);
         let p = poses(&layer, 1580.0);
         assert!(p[0].at.distance(p[1].at) > 14.0, "{p:?}");
     }
@@ -681,7 +694,7 @@ mod tests {
     fn messages_sent_together_fly_side_by_side() {
         let (view, stage) = with(vec![flight(1, 3, 1, 1000, 2000), flight(2, 3, 1, 1000, 2000)], 1000);
         let mut layer = Layer::default();
-        layer.update(&view.flights, view.at, &stage, false);
+        layer.update(&labelled(&view.flights), view.at, &stage, false);
         let p = poses(&layer, 1500.0);
         assert!(p[0].at.distance(p[1].at) > 20.0, "{p:?}");
     }
@@ -690,7 +703,7 @@ mod tests {
     fn reduced_motion_knows_three_places() {
         let (view, stage) = with(vec![flight(1, 3, 1, 0, 3000)], 0);
         let mut layer = Layer::default();
-        layer.update(&view.flights, view.at, &stage, false);
+        layer.update(&labelled(&view.flights), view.at, &stage, false);
         let mut places: Vec<i64> = (0..=300)
             .map(|k| layer.poses(f64::from(k) * 10.0, Motion::Reduced).next().unwrap().1.at.x.round() as i64)
             .collect();
@@ -701,19 +714,20 @@ mod tests {
     #[test]
     fn text_gets_shorter_as_the_air_fills_and_heartbeats_have_none() {
         let f = flight(1, 3, 1, 0, 1);
-        let roomy = |flight: &Flight, density| text(flight, density, true, |_| true);
+        let texts = Texts::load(Lang::En);
+        let roomy = |flight: &Flight, density| text(&Labelled::new(&texts, flight, true), density, |_| true);
         assert_eq!(roomy(&f, Density::of(3, false)), "PROPOSAL 2:1 /x=B");
         assert_eq!(roomy(&f, Density::of(FULL_TEXT + 1, false)), "PROPOSAL 2:1");
         assert_eq!(roomy(&f, Density::of(1, true)), "");
         for (room, shown) in [(13, "PROPOSAL /x=B"), (12, "PROPOSAL")] {
-            assert_eq!(text(&f, Density::Full, false, |text| text.len() <= room), shown);
+            assert_eq!(text(&Labelled::new(&texts, &f, false), Density::Full, |text| text.len() <= room), shown);
         }
 
-        let labelled = |label: &str| roomy(&Flight { label: label.into(), ..f.clone() }, Density::Full);
-        assert_eq!(labelled("2:1 /zookeeper/config=server.1=10.…"), "PROPOSAL 2:1 …/config");
-        assert!(labelled(&"数据".repeat(40)).chars().count() <= 25);
-        assert_eq!(labelled(&format!("{} (0:0)", ServerId::NONE)), "PROPOSAL");
-        let beat = Flight { heartbeat: true, ..f };
-        assert_eq!((roomy(&beat, Density::Full), look(&beat)), (String::new(), Look::Tick));
+        let writing = |path, value: &str| roomy(&Flight { message: proposal(path, value), ..f.clone() }, Density::Full);
+        assert_eq!(writing("/zookeeper/config", "server.1=10.…"), "PROPOSAL 2:1 …/config");
+        assert!(writing("/x", &"数据".repeat(40)).chars().count() <= 25);
+
+        let beat = Flight { message: Arc::new(Message::new(MessageKind::Ping, Subject::Nothing)), ..f };
+        assert_eq!((roomy(&beat, Density::Full), look(&labelled(&[beat])[0])), (String::new(), Look::Tick));
     }
 }

@@ -16,7 +16,7 @@ use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::PhaseName;
 use zebu_core::sim::command::Command;
-use zebu_core::sim::view::{DisplayState, Place, ServerView};
+use zebu_core::typed::view::{DisplayState, Place, ServerView};
 
 impl Canvas<'_> {
     pub(super) fn servers(&mut self, islands: &[Island<'_>]) -> Group {

@@ -6,14 +6,17 @@ use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::{Area, Point};
 use crate::pictures::{Scene, tree};
+use crate::texts::messages;
 use crate::texts::{Key, Texts, recipes, responses};
+use zebu_core::client::Ending;
 use zebu_core::collections::order;
 use zebu_core::error::ZkError;
 use zebu_core::id::ServerId;
 use zebu_core::recipe::State;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::sim::trace::{SessionChange, TraceEvent};
-use zebu_core::sim::view::{ClientView, Place, TranscriptEntry};
+use zebu_core::typed::message::{ClientResponse, Operation};
+use zebu_core::typed::trace::{SessionChange, TraceEvent};
+use zebu_core::typed::view::{ClientView, Place, TranscriptEntry};
 
 /// The most clients that are drawn. The others are counted.
 const MAX_COUNT: usize = 12;
@@ -110,7 +113,7 @@ impl Canvas<'_> {
     fn connection_news(&self, client: &ClientView) -> Option<(Key, &'static str)> {
         let is_idle =
             client.waiting.is_none() && client.recipe.is_none() && !client.ended && !client.paused && !client.cut;
-        if !is_idle || client.session.is_none() || client.transcript.last().is_some_and(|entry| entry.failed) {
+        if !is_idle || client.session.is_none() || client.transcript.last().is_some_and(TranscriptEntry::has_failed) {
             return None;
         }
         if !client.connected {
@@ -208,15 +211,19 @@ pub(in crate::pictures) fn request_and_result(t: &Texts, client: &ClientView) ->
 }
 
 fn request(t: &Texts, client: &ClientView) -> String {
-    let line = match &client.recipe {
-        Some(recipe) if recipe.state != State::Over => return recipes::kind(t, recipe.kind),
-        _ => client.waiting.as_ref().or(client.transcript.last().map(|entry| &entry.line)),
-    };
-    match line {
-        // The addresses of the members would fill the picture.
-        Some(line) if line.starts_with("reconfig") => "reconfig".into(),
-        line => line.map(|line| responses::label(t, line)).unwrap_or_default(),
+    if let Some(recipe) = &client.recipe
+        && recipe.state != State::Over
+    {
+        return recipes::kind(t, recipe.kind);
     }
+
+    let request = match (&client.waiting, client.transcript.last()) {
+        (Some(request), _) | (None, Some(TranscriptEntry::Request(request, _))) => request,
+        (None, Some(TranscriptEntry::WatchEvent(event))) => return messages::watch_event(t, event),
+        (None, None) => return String::new(),
+    };
+    // The addresses of the members would fill the picture.
+    if request.is(Operation::Reconfig) { Operation::Reconfig.name().into() } else { request.line.to_string() }
 }
 
 /// What became of the request, and the style class for it.
@@ -230,40 +237,41 @@ fn result(t: &Texts, client: &ClientView) -> (String, &'static str) {
         (Some(recipe), _) if recipe.state != State::Over => (recipes::state(t, recipe.state), "bold-text"),
         _ if client.waiting.is_some() && !client.connected => (t.t(Key::RequestWaitingForServer), "bold-text"),
         _ if client.waiting.is_some() => (t.t(Key::RequestWaiting), "bold-text"),
-        (_, Some(entry)) if entry.failed => (error(t, entry.answer.as_deref().unwrap_or_default()), "alarm-text"),
+        (_, Some(TranscriptEntry::Request(_, Some(response)))) if response.has_failed() => {
+            (error(t, response), "alarm-text")
+        }
         (_, Some(entry)) => (answer(t, entry), "good-text"),
         (_, None) => (t.t(if client.connected { Key::ClientConnected } else { Key::ClientConnecting }), "soft-text"),
     }
 }
 
 fn answer(t: &Texts, entry: &TranscriptEntry) -> String {
-    let is_write =
-        matches!(entry.line.split(' ').next(), Some("set" | "create" | "delete" | "reconfig" | "multi" | "sync"));
-    match &entry.answer {
-        None => t.t(if entry.event { Key::RequestNotified } else { Key::RequestWaiting }),
-        // Paxos may have chosen the value of another client.
-        Some(answer) if answer.starts_with("chosen") => responses::response(t, answer),
-        Some(_) if is_write => t.t(Key::RequestDone),
-        Some(answer) => {
-            answer.rsplit_once(" (version ").map_or_else(|| responses::response(t, answer), |(value, _)| value.into())
-        }
+    use Operation::{Create, Delete, Multi, Reconfig, Set, Sync};
+
+    match entry {
+        TranscriptEntry::WatchEvent(_) if t.is_real => t.t(Key::RequestNotified),
+        TranscriptEntry::WatchEvent(_) => String::new(),
+        TranscriptEntry::Request(_, None) => t.t(Key::RequestWaiting),
+        TranscriptEntry::Request(request, Some(response)) => match (request.operation(), &**response) {
+            // Paxos may have chosen the value of another client.
+            (_, ClientResponse::Chosen(_)) => responses::response(t, response),
+            (Some(Set | Create | Delete | Reconfig | Multi | Sync), _) => t.t(Key::RequestDone),
+            _ => responses::value(t, response),
+        },
     }
 }
 
-fn error(t: &Texts, answer: &str) -> String {
-    let known = [
-        (ZkError::ConnectionLoss.text(), Key::RequestConnectionLost),
-        (ZkError::NoNode.text(), Key::RequestNoZnode),
-        (ZkError::NodeExists.text(), Key::RequestExists),
-        (ZkError::NoAuth.text(), Key::RequestNotPermitted),
-        (ZkError::BadVersion.text(), Key::RequestWrongVersion),
-        (ZkError::SessionExpired.text(), Key::ClientEnded),
-        ("the leader was lost", Key::RequestLeaderLost),
-        ("no majority", Key::RequestNoMajority),
-        ("aborted", Key::ProtocolStageAborted),
-    ];
-    known
-        .iter()
-        .find(|(error, _)| answer.starts_with(error))
-        .map_or_else(|| responses::response(t, answer), |(_, key)| t.t(*key))
+fn error(t: &Texts, response: &ClientResponse) -> String {
+    t.t(match response {
+        ClientResponse::Error(ZkError::ConnectionLoss) => Key::RequestConnectionLost,
+        ClientResponse::Error(ZkError::NoNode) => Key::RequestNoZnode,
+        ClientResponse::Error(ZkError::NodeExists) => Key::RequestExists,
+        ClientResponse::Error(ZkError::NoAuth) => Key::RequestNotPermitted,
+        ClientResponse::Error(ZkError::BadVersion) => Key::RequestWrongVersion,
+        ClientResponse::Error(ZkError::SessionExpired) | ClientResponse::NotSent(Ending::Expired) => Key::ClientEnded,
+        ClientResponse::LeaderLost => Key::RequestLeaderLost,
+        ClientResponse::NoMajority => Key::RequestNoMajority,
+        ClientResponse::Aborted(_) => Key::ProtocolStageAborted,
+        other => return responses::response(t, other),
+    })
 }

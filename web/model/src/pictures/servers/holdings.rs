@@ -7,11 +7,13 @@ use crate::geometry::Area;
 use crate::live::knowledge;
 use crate::pictures::Scene;
 use crate::pictures::colours::epoch_class;
+use crate::texts::messages;
 use crate::texts::{Key, protocols};
 use zebu_core::id::Zxid;
 use zebu_core::sim::load::LOAD_ZNODE;
-use zebu_core::sim::view::protocol::{Fact, Role, Stage};
-use zebu_core::sim::view::{DisplayState, LogCell, ProtocolView, ServerView};
+use zebu_core::typed::message::Transaction;
+use zebu_core::typed::view::protocol::{Fact, Role, Stage};
+use zebu_core::typed::view::{DisplayState, LogCell, ProtocolView, ServerView};
 
 const ENTRIES: usize = 3;
 
@@ -20,7 +22,7 @@ pub fn subject(scene: &Scene<'_>) -> Option<String> {
     let servers = scene.view.servers.iter();
     let logged = servers
         .clone()
-        .filter_map(|server| server.log.iter().rev().find_map(|cell| Some((cell.zxid, path_of(&cell.label)?))));
+        .filter_map(|server| server.log.iter().rev().find_map(|cell| Some((cell.zxid, path_of(&cell.transaction)?))));
     let znodes =
         servers.flat_map(|server| &server.tree).filter(|znode| znode.mzxid > Zxid::ZERO && is_data(&znode.path));
     let newest = logged.chain(znodes.map(|znode| (znode.mzxid, znode.path.as_str()))).max_by_key(|(zxid, _)| *zxid);
@@ -31,13 +33,12 @@ fn is_data(path: &str) -> bool {
     path.starts_with('/') && !path.starts_with("/zookeeper/") && path != LOAD_ZNODE
 }
 
-fn path_of(label: &str) -> Option<&str> {
-    label.trim_start_matches('−').split(['=', ' ']).next().filter(|path| is_data(path))
-}
-
-/// Whether a transaction only opens or closes a session.
-pub(super) fn is_session(label: &str) -> bool {
-    matches!(label, "+session" | "−session")
+/// The user's znode that a transaction writes or deletes first.
+fn path_of(transaction: &Transaction) -> Option<&str> {
+    match transaction.parts().first()? {
+        Transaction::Write { path, .. } | Transaction::Delete(path) if is_data(path) => Some(path),
+        _ => None,
+    }
 }
 
 pub(super) fn find(server: &ServerView, zxid: Zxid) -> Option<&LogCell> {
@@ -94,7 +95,7 @@ impl Canvas<'_> {
         let mut running = self.scene.view.servers.iter().filter(|server| server.state != DisplayState::Down);
         let is_whole =
             |id| self.scene.mirror.is_none_or(|mirror| mirror.server(id).is_some_and(|real| real.has_whole_tree()));
-        running.all(|server| is_whole(server.id) && server.tree.len() < zebu_core::sim::view::data::MAX_LISTED)
+        running.all(|server| is_whole(server.id) && server.tree.len() < zebu_core::typed::view::data::MAX_LISTED)
     }
 
     /// In Paxos and the commit protocols, the story is about how far a server has come.
@@ -156,10 +157,10 @@ impl Canvas<'_> {
                 true => EntryState::Committed,
                 false => EntryState::Proposed,
             };
-            (cell.zxid, state, if details { cell.zxid.to_string() } else { self.content(&cell.label) })
+            (cell.zxid, state, if details { cell.zxid.to_string() } else { self.content(&cell.transaction) })
         };
         let is_open = |cell: &LogCell| !cell.committed && server.serving;
-        let cells = server.log.iter().rev().filter(|cell| details || is_open(cell) || !is_session(&cell.label));
+        let cells = server.log.iter().rev().filter(|cell| details || is_open(cell) || !cell.transaction.is_session());
         let mut entries: Vec<_> = cells.take(ENTRIES).map(entry).collect();
 
         // A snapshot from the leader replaces the log before it is on the disk.
@@ -183,7 +184,7 @@ impl Canvas<'_> {
     pub(super) fn dropped(&self, server: &ServerView) -> Option<&LogCell> {
         let before = self.earlier(server)?;
         let mut open = before.log.iter().rev().take_while(|cell| !cell.committed);
-        open.find(|cell| !is_session(&cell.label) && find(server, cell.zxid).is_none() && self.is_lost(cell))
+        open.find(|cell| !cell.transaction.is_session() && find(server, cell.zxid).is_none() && self.is_lost(cell))
     }
 
     /// An aborted transaction, or a value that Paxos has replaced. It stays in the log.
@@ -205,22 +206,27 @@ impl Canvas<'_> {
     }
 
     /// What an entry says. The card already names the subject, so its value is enough.
-    fn content(&self, label: &str) -> String {
-        match label.split_once('=') {
-            Some((path, value)) if Some(path) == self.subject => value.into(),
-            _ => self.transaction(label),
+    fn content(&self, transaction: &Transaction) -> String {
+        match self.subject.and_then(|path| transaction.value_of(path)) {
+            Some(value) => value.into(),
+            None => self.transaction(transaction),
         }
     }
 
     /// A transaction in a few characters.
-    pub(super) fn transaction(&self, label: &str) -> String {
-        match path_of(label) {
-            Some(path) if path.len() > 8 => label.replacen(path, &last_name(path), 1),
-            None if label.starts_with(LOAD_ZNODE) => self.scene.texts.t(Key::SiteWrite),
-            None if label == "error" => self.scene.texts.t(Key::LogsRefusal),
-            None if is_session(label) => self.scene.texts.t(Key::ServerSession),
-            None if label.starts_with("/zookeeper/config") => self.scene.texts.t(Key::ServerMembers),
-            Some(_) | None => label.into(),
+    pub(super) fn transaction(&self, transaction: &Transaction) -> String {
+        const LONGEST_PATH: usize = 8;
+        let t = self.scene.texts;
+
+        match (path_of(transaction), transaction) {
+            (Some(path), _) if path.len() > LONGEST_PATH => {
+                messages::transaction(t, transaction).replacen(path, &last_name(path), 1)
+            }
+            (None, Transaction::Write { path, .. }) if path.starts_with(LOAD_ZNODE) => t.t(Key::SiteWrite),
+            (None, Transaction::Write { path, .. }) if path == "/zookeeper/config" => t.t(Key::ServerMembers),
+            (_, Transaction::Error) => t.t(Key::LogsRefusal),
+            (_, Transaction::OpenSession | Transaction::CloseSession) => t.t(Key::ServerSession),
+            _ => messages::transaction(t, transaction),
         }
     }
 }

@@ -11,7 +11,7 @@ use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::ClientId;
 use zebu_core::sim::deployment::Deployment;
-use zebu_core::sim::view::Place;
+use zebu_core::typed::view::Place;
 use zebu_scenario_file::saved_run::Geometry;
 
 /// The heights of an island's title and of its meter.

@@ -1,7 +1,7 @@
 //! The line beside a server's card: what is about to happen to it, or what just has.
 
 use super::Canvas;
-use super::holdings::{has_decided, is_session};
+use super::holdings::has_decided;
 use super::islands::{Island, is_established};
 use super::layout::Detail;
 use crate::drawing::{Anchor, Group, point, text};
@@ -9,9 +9,10 @@ use crate::geometry::Area;
 use crate::pictures::timer_arc;
 use crate::texts::Key;
 use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
-use zebu_core::sim::trace::TraceEvent;
-use zebu_core::sim::view::{DisplayState, ServerView};
 use zebu_core::status::TimerKind;
+use zebu_core::typed::message::Operation;
+use zebu_core::typed::trace::TraceEvent;
+use zebu_core::typed::view::{DisplayState, ServerView};
 
 impl Canvas<'_> {
     /// One line below or above the card, if there is something to say and room for it.
@@ -34,7 +35,7 @@ impl Canvas<'_> {
     fn note_words(&self, server: &ServerView, island: &Island<'_>) -> Option<(&'static str, String)> {
         let t = self.scene.texts;
         let dropped =
-            || Some(t.fill(Key::ServerDropped, &[("write", &self.transaction(&self.dropped(server)?.label))]));
+            || Some(t.fill(Key::ServerDropped, &[("write", &self.transaction(&self.dropped(server)?.transaction))]));
         let given_up = || self.is_given_up(server).then(|| t.t(Key::ServerGivenUp));
         let alarm = self
             .timeout(server)
@@ -97,14 +98,14 @@ impl Canvas<'_> {
         let cell = server
             .log
             .last()
-            .filter(|cell| is_told && server.serving && !cell.committed && !is_session(&cell.label))?;
-        Some(self.scene.texts.fill(Key::ServerLogged, &[("write", &self.transaction(&cell.label))]))
+            .filter(|cell| is_told && server.serving && !cell.committed && !cell.transaction.is_session())?;
+        Some(self.scene.texts.fill(Key::ServerLogged, &[("write", &self.transaction(&cell.transaction))]))
     }
 
     /// After many reads: how the work was shared.
     fn work(&self, server: &ServerView) -> Option<String> {
         let readers = self.scene.recent.iter().filter_map(|entry| match &*entry.what {
-            TraceEvent::Asked { server, line, .. } if line.starts_with("get ") => *server,
+            TraceEvent::Asked { server, request, .. } if request.is(Operation::Get) => *server,
             _ => None,
         });
         if readers.clone().count() < self.scene.view.servers.len() {
@@ -113,7 +114,7 @@ impl Canvas<'_> {
 
         let before = self.scene.before?.servers.iter().map(|server| server.logged).max()?;
         let logged = server.log.iter().rev().take_while(|cell| cell.zxid > before);
-        let writes = logged.filter(|cell| !is_session(&cell.label)).count();
+        let writes = logged.filter(|cell| !cell.transaction.is_session()).count();
         let reads = readers.filter(|reader| *reader == server.id).count();
         let is_whole =
             server.serving && server.log.first().is_some_and(|first| first.zxid <= before || server.snapshot <= before);

@@ -1,6 +1,6 @@
 //! The meter of an island: the votes or acknowledgements that have arrived, and how many are needed.
 
-use super::holdings::{find, is_session};
+use super::holdings::find;
 use super::islands::{Island, is_established};
 use super::{Canvas, LOOK_BACK};
 use crate::action::View;
@@ -8,12 +8,13 @@ use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::Area;
 use crate::pictures::quorum_rule::QuorumRule;
 use crate::texts::Key;
+use crate::texts::protocols;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::Command;
-use zebu_core::sim::trace::TraceEvent;
-use zebu_core::sim::view::protocol::{Fact, StepKind};
-use zebu_core::sim::view::{ConfigView, DisplayState, MembersView, ServerView};
+use zebu_core::typed::trace::TraceEvent;
+use zebu_core::typed::view::protocol::StepKind;
+use zebu_core::typed::view::{ConfigView, DisplayState, MembersView, ServerView};
 
 struct Tally {
     /// Its text is `quorum.KIND`, or `quorum.KIND.short`.
@@ -103,7 +104,7 @@ impl Canvas<'_> {
             return vec![Tally::among("old-voters", by, committed), Tally::among("new-voters", by, proposed)];
         }
 
-        let about = find(leader, *zxid).map_or_else(|| zxid.to_string(), |cell| self.transaction(&cell.label));
+        let about = find(leader, *zxid).map_or_else(|| zxid.to_string(), |cell| self.transaction(&cell.transaction));
         let (kind, about) = match self.epoch_word() {
             None if by.len() >= leader.quorum => ("enough-replies", leader.id.to_string()),
             None => ("replies", leader.id.to_string()),
@@ -116,7 +117,7 @@ impl Canvas<'_> {
     }
 
     fn write(&self, leader: &ServerView, zxid: Zxid) -> Option<String> {
-        find(leader, zxid).filter(|cell| !is_session(&cell.label)).map(|cell| self.transaction(&cell.label))
+        find(leader, zxid).filter(|cell| !cell.transaction.is_session()).map(|cell| self.transaction(&cell.transaction))
     }
 
     /// The last write that this leader has committed, or else its election. After a fault that would look like an
@@ -134,11 +135,13 @@ impl Canvas<'_> {
             },
             TraceEvent::ProtocolStep { server, what } if *server == leader.id && self.epoch_word().is_some() => {
                 match what.kind {
-                    StepKind::Established if what.raft().is_none() => {
+                    StepKind::Established if what.raft.is_none() => {
                         Some(("established", leader.id.to_string(), what.by.clone()))
                     }
                     StepKind::Established => Some(("elected", leader.id.to_string(), what.by.clone())),
-                    StepKind::IsChosen => Some(("committed", what.value.clone(), what.by.clone())),
+                    StepKind::IsChosen => {
+                        Some(("committed", protocols::step_value(self.scene.texts, &what.value), what.by.clone()))
+                    }
                     _ => None,
                 }
             }
@@ -193,11 +196,11 @@ fn votes(island: &Island<'_>, rule: &QuorumRule) -> Option<Tally> {
 
 /// A candidate of Raft reports only how many votes it has.
 fn raft_votes(island: &Island<'_>) -> Option<Tally> {
-    let candidates =
-        island.servers.iter().filter(|server| server.state == DisplayState::Looking).filter_map(|server| {
-            let (_, share) = server.protocol.as_ref()?.facts.iter().find(|(fact, _)| *fact == Fact::Votes)?;
-            Some((*server, share.split('/').next()?.parse::<usize>().ok()?))
-        });
+    let candidates = island
+        .servers
+        .iter()
+        .filter(|server| server.state == DisplayState::Looking)
+        .filter_map(|server| Some((*server, server.figures.votes?)));
     let (candidate, votes) = candidates.max_by_key(|(server, votes)| (server.epoch, *votes))?;
     Some(Tally {
         names: vec![String::new(); votes],

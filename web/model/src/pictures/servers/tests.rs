@@ -8,7 +8,7 @@ use crate::geometry::Point;
 use crate::state::State;
 use crate::texts::Lang;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::sim::view::WorldView;
+use zebu_core::typed::view::WorldView;
 use zebu_scenario_file::saved_run::Geometry;
 
 /// The stage of a hand-made view.
@@ -82,7 +82,7 @@ fn a_minority_gets_too_few_acks_and_the_majority_begins_an_epoch() {
 
     step_until(&mut state, |state| !state.view.servers[3].serving && state.view.clients[0].waiting.is_none());
     ask(&mut state, 0, 4, "set /seat B");
-    step_until(&mut state, |state| state.view.clients[0].transcript.last().unwrap().answer.is_some());
+    step_until(&mut state, |state| state.view.clients[0].transcript.last().unwrap().response().is_some());
     assert!(shown(&state).contains("then done"), "{}", shown(&state));
 }
 

@@ -6,8 +6,8 @@ use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::Area;
 use crate::live::{knowledge, wording as live};
 use crate::texts::Key;
-use zebu_core::sim::view::{DisplayState, ServerView};
 use zebu_core::stream::Presence;
+use zebu_core::typed::view::{DisplayState, ServerView};
 
 /// What such a card says.
 pub(super) struct Outside {

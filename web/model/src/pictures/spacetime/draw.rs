@@ -8,10 +8,10 @@ use crate::geometry::{Area, Point};
 use crate::history::messages::Side;
 use crate::texts::captions::caption;
 use crate::texts::next_event::place as place_name;
-use crate::texts::{Key, Texts, responses};
+use crate::texts::{Key, Texts};
 use std::ops::Range;
 use std::rc::Rc;
-use zebu_core::sim::view::Place;
+use zebu_core::typed::view::Place;
 
 /// The width of the names of the lanes, in sizes of text.
 const NAMES: f64 = 5.8;
@@ -34,7 +34,7 @@ impl Diagram {
         let in_box = self.lines.iter().filter(|line| line.from.0 <= visible.end && line.to.0 >= visible.start);
         in_box.for_each(|line| moving.add(message(texts, line, pick)));
         // Texts come after all lines, so that no line crosses one.
-        self.lines.iter().filter_map(|line| self.label(texts, line, &visible)).for_each(|label| moving.add(label));
+        self.lines.iter().filter_map(|line| self.label(line, &visible)).for_each(|label| moving.add(label));
         self.dots.iter().for_each(|dot| moving.add(event(texts, dot, need, pick)));
 
         // The names cover what has scrolled out of the picture.
@@ -105,17 +105,14 @@ impl Diagram {
     }
 
     /// A label at the edge of the `visible` part is left out: half a zxid would read as another one.
-    fn label(&self, texts: &Texts, line: &MessageEdge, visible: &Range<f64>) -> Option<Group> {
+    fn label(&self, line: &MessageEdge, visible: &Range<f64>) -> Option<Group> {
         let (x, y) = line.tag?;
-        let words = match line.text.split_once(' ') {
-            Some((kind, label)) => format!("{kind} {}", responses::label(texts, label)),
-            None => line.text.clone(),
-        };
+        let words = &line.text;
         // In this font, all Latin letters are equally wide.
         let half = words.chars().map(|letter| if letter.is_ascii() { 0.31 } else { 0.5 }).sum::<f64>() * self.text;
 
         let mut group = Group::new(format!("label-{}", line.id), line.fate.class()).class(side_class(line.lit));
-        group.text("space-time-label", point(x, y), self.text, Anchor::Middle, &words);
+        group.text("space-time-label", point(x, y), self.text, Anchor::Middle, words);
         (visible.contains(&(x - half)) && visible.contains(&(x + half))).then(|| group.class("space-time-tag"))
     }
 }

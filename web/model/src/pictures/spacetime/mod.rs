@@ -7,14 +7,16 @@ use crate::action::view_options::Pick;
 use crate::geometry::{Point, crosses};
 use crate::history::event_index::Entry;
 use crate::history::importance::Importance;
-use crate::history::messages::{End, Flow, Light, SentMessage, Side, place_of, readable};
+use crate::history::messages::{End, Flow, Light, SentMessage, Side, place_of};
 use crate::pictures::colours::epoch_class;
+use crate::texts::Texts;
 use std::rc::Rc;
 use zebu_core::collections::{BTreeMap, BTreeSet};
-use zebu_core::id::{Epoch, ServerId};
-use zebu_core::sim::trace::TraceEvent;
-use zebu_core::sim::view::{DisplayState, Place, WorldView};
+use zebu_core::id::ServerId;
 use zebu_core::time::Instant;
+use zebu_core::typed::message::{MessageKind, Subject};
+use zebu_core::typed::trace::TraceEvent;
+use zebu_core::typed::view::{DisplayState, Place, WorldView};
 
 /// Size of the texts at the lines.
 pub const TEXT: f64 = 12.0;
@@ -125,6 +127,7 @@ pub struct Diagram {
 impl Diagram {
     /// The diagram of a run up to the moment `now`, for a window of this height and texts of this size.
     pub fn new(
+        texts: &Texts,
         view: &WorldView,
         flow: &Flow,
         entries: &[Entry],
@@ -170,7 +173,7 @@ impl Diagram {
         let x = |moment: u64| text * 2.5 + moments.partition_point(|m| *m < moment) as f64 * step;
 
         let held: BTreeSet<u64> = view.flights.iter().filter(|f| f.lost).map(|f| f.id).collect();
-        let mut written: BTreeSet<(Place, u64, Rc<str>)> = BTreeSet::new();
+        let mut written: BTreeSet<(Place, u64, MessageKind)> = BTreeSet::new();
         let mut lines: Vec<MessageEdge> = messages
             .iter()
             .filter(|m| m.sent >= first)
@@ -185,7 +188,7 @@ impl Diagram {
                 };
                 let place = if fate == Fate::Arrived { m.to } else { m.from };
                 let moment = if fate == Fate::Arrived { ends(m)? } else { m.sent };
-                let first = written.insert((m.from, m.sent, m.kind.clone()));
+                let first = written.insert((m.from, m.sent, m.message.kind));
                 let lit = light.and_then(|l| l.message(m));
                 let told = first || lit.is_some() || matches!(fate, Fate::Held | Fate::Lost);
                 Some(MessageEdge {
@@ -193,9 +196,9 @@ impl Diagram {
                     from,
                     to,
                     fate,
-                    text: format!("{} {}", m.kind, readable(&m.label)).trim_end().to_string(),
+                    text: crate::texts::messages::message(texts, &m.message),
                     tag: told.then(|| half(from, to)),
-                    colour: epoch_in(&m.label),
+                    colour: colour(&m.message.subject),
                     lit,
                     pick: Pick { place, moment },
                 })
@@ -310,10 +313,18 @@ fn half(a: (f64, f64), b: (f64, f64)) -> (f64, f64) {
     ((a.0 + b.0) / 2.0, (a.1 + b.1) / 2.0)
 }
 
-/// The colour of the first `epoch:counter` in a label.
-fn epoch_in(label: &str) -> &'static str {
-    let words = label.split(|c: char| !c.is_ascii_digit() && c != ':');
-    words.filter_map(|w| w.split_once(':')).find_map(|(e, _)| e.parse().ok()).map_or("e0", |e| epoch_class(Epoch(e)))
+/// The colour of the epoch of the zxid that a message shows.
+fn colour(subject: &Subject) -> &'static str {
+    let zxid = match subject {
+        Subject::Vote { zxid, .. }
+        | Subject::After(zxid)
+        | Subject::Entries { first: zxid, .. }
+        | Subject::History { last: zxid, .. }
+        | Subject::Candidacy { last: zxid, .. } => Some(*zxid),
+        Subject::Response(response) => response.decided(),
+        other => other.zxid(),
+    };
+    zxid.map_or("e0", |zxid| epoch_class(zxid.epoch()))
 }
 
 #[cfg(test)]
@@ -334,7 +345,15 @@ mod tests {
 
     fn diagram(t: &Timeline, light: Option<&Light>) -> Diagram {
         let history = t.history();
-        Diagram::new(&t.world().view(), history.flow(), history.entries(), t.moment(), (500.0, TEXT), light)
+        Diagram::new(
+            &Texts::load(crate::texts::Lang::En),
+            &t.world().view(),
+            history.flow(),
+            history.entries(),
+            t.moment(),
+            (500.0, TEXT),
+            light,
+        )
     }
 
     #[test]
@@ -373,7 +392,10 @@ mod tests {
         let client = zebu_core::sim::command::ClientId(0);
         t.command(Command::Connect { client, server: ServerId(3) }).unwrap();
         let to_4 = |t: &Timeline| {
-            t.world().flights().iter().any(|f| f.kind == "PROPOSAL" && f.to == Place::Server(ServerId(4)))
+            t.world()
+                .flights()
+                .iter()
+                .any(|f| f.message.kind == MessageKind::Proposal && f.to == Place::Server(ServerId(4)))
         };
         while !to_4(&t) {
             t.step().unwrap();
@@ -435,9 +457,10 @@ mod tests {
     }
 
     #[test]
-    fn the_epoch_stands_in_the_label() {
-        assert_eq!(epoch_in("3 (2:5)"), "e2");
-        assert_eq!(epoch_in("1:5"), "e1");
-        assert_eq!(epoch_in("/x=A"), "e0");
+    fn a_message_has_the_colour_of_its_zxid() {
+        let zxid = |epoch| zebu_core::id::Zxid::new(zebu_core::id::Epoch(epoch), 5);
+        assert_eq!(colour(&Subject::Vote { candidate: ServerId(3), zxid: zxid(2) }), "e2");
+        assert_eq!(colour(&Subject::Zxid(zxid(1))), "e1");
+        assert_eq!(colour(&Subject::Write(crate::pictures::sample::write("/x", "12:30"))), "e0");
     }
 }

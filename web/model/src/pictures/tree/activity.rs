@@ -10,8 +10,10 @@ use zebu_core::id::{SessionId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::recipe::{Kind, RecipeView, State};
 use zebu_core::sim::command::ClientId;
-use zebu_core::sim::trace::TraceEvent;
-use zebu_core::sim::view::ClientView;
+use zebu_core::typed::message::{ClientRequest, ClientResponse, Operation};
+use zebu_core::typed::trace::TraceEvent;
+use zebu_core::typed::view::ClientView;
+use zebu_core::typed::view::TranscriptEntry;
 use zebu_core::wire::client::{EventKind, WatchType};
 
 /// The number of past events that are searched, so that a long run costs no more than a short one.
@@ -33,9 +35,9 @@ pub(super) enum Tie {
 
 /// A client's last request.
 pub(super) struct Request<'a> {
-    pub line: &'a str,
+    pub asked: &'a ClientRequest,
     /// `None` while it is pending.
-    pub answer: Option<&'a str>,
+    pub answer: Option<&'a ClientResponse>,
     pub has_failed: bool,
     pub error: Option<ZkError>,
     pub is_recent: bool,
@@ -105,12 +107,12 @@ fn watched_paths<'a>(scene: &Scene<'a>) -> BTreeSet<&'a str> {
     }
 
     let asked = past(scene).filter_map(|entry| match &*entry.what {
-        TraceEvent::Asked { line, .. } => Some(line),
+        TraceEvent::Asked { request, .. } => Some(request),
         _ => None,
     });
-    let kept = scene.view.clients.iter().flat_map(|client| &client.transcript).map(|entry| &entry.line);
-    let lines = kept.chain(asked).filter(|line| line.starts_with("stat") || line.starts_with("addWatch"));
-    paths.extend(lines.filter_map(|line| names::path_in(line)).take(WATCHED * 4));
+    let kept = scene.view.clients.iter().flat_map(|client| &client.transcript).filter_map(TranscriptEntry::request);
+    let watching = kept.chain(asked).filter(|request| request.is(Operation::Stat) || request.is(Operation::AddWatch));
+    paths.extend(watching.filter_map(names::path_in).take(WATCHED * 4));
     paths
 }
 
@@ -130,9 +132,9 @@ pub(super) fn is_refusal(error: ZkError) -> bool {
 
 fn requested(request: &Request<'_>) -> Option<(String, Tie)> {
     // Only the answer has the name of a sequential znode.
-    let created = request.answer.filter(|_| request.line.starts_with("create") && !request.has_failed);
+    let created = request.answer.and_then(ClientResponse::path);
     let is_refused = request.has_failed && request.error.is_none_or(is_refusal);
-    Some((created.or(names::path_in(request.line))?.into(), if is_refused { Tie::Refused } else { Tie::Requests }))
+    Some((created.or(names::path_in(request.asked))?.into(), if is_refused { Tie::Refused } else { Tie::Requests }))
 }
 
 /// The persistent znode that a recipe has got for its client.
@@ -142,13 +144,13 @@ fn assigned(client: &ClientView) -> Option<String> {
 }
 
 fn last_request<'a>(scene: &Scene<'a>, newest: &Replica<'_>, client: &'a ClientView) -> Option<Request<'a>> {
-    let last = client.transcript.iter().rfind(|entry| !entry.event);
+    let last = client.transcript.iter().rfind(|entry| entry.request().is_some())?;
     if client.ended || is_in_recipe(scene, client) {
         return None;
     }
 
-    let (line, answer, has_failed) = last.map(|last| (last.line.as_str(), last.answer.as_deref(), last.failed))?;
-    let mut request = Request { line, answer, has_failed, error: None, is_recent: answer.is_none(), is_stale: false };
+    let (asked, answer, has_failed) = (last.request()?, last.response(), last.has_failed());
+    let mut request = Request { asked, answer, has_failed, error: None, is_recent: answer.is_none(), is_stale: false };
     let answered = past(scene).enumerate().find_map(|(age, entry)| match &*entry.what {
         TraceEvent::Answered { client: to, error, zxid, .. } if *to == client.id => Some((age, *error, *zxid)),
         _ => None,
@@ -174,11 +176,11 @@ fn is_in_recipe(scene: &Scene<'_>, client: &ClientView) -> bool {
 
 /// The last transaction that changed what a read returns.
 fn last_change(newest: &Replica<'_>, request: &Request<'_>) -> Option<Zxid> {
-    let stat = newest.tree.stat(names::path_in(request.line)?)?;
-    match (request.line.split(' ').next()?, request.error) {
-        ("get" | "stat" | "ls", Some(ZkError::NoNode)) => Some(stat.czxid),
-        ("get" | "stat", None) => Some(stat.mzxid),
-        ("ls", None) => Some(stat.pzxid),
+    let stat = newest.tree.stat(names::path_in(request.asked)?)?;
+    match (request.asked.operation()?, request.error) {
+        (Operation::Get | Operation::Stat | Operation::List, Some(ZkError::NoNode)) => Some(stat.czxid),
+        (Operation::Get | Operation::Stat, None) => Some(stat.mzxid),
+        (Operation::List, None) => Some(stat.pzxid),
         _ => None,
     }
 }

@@ -5,8 +5,9 @@ use super::{Facts, Line, names, recipes};
 use crate::texts::{Key, Texts, responses};
 use zebu_core::error::ZkError;
 use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::sim::trace::{SessionChange, TraceEvent};
-use zebu_core::sim::view::ClientView;
+use zebu_core::typed::message::{ClientResponse, Operation};
+use zebu_core::typed::trace::{SessionChange, TraceEvent};
+use zebu_core::typed::view::ClientView;
 
 /// The lines below a client, the most important first.
 pub(super) fn lines(facts: &Facts<'_>, activity: &Activity<'_>) -> Vec<Line> {
@@ -105,7 +106,7 @@ fn refusals(facts: &Facts<'_>, of: &ClientView) -> Option<Line> {
 }
 
 fn request_lines(texts: &Texts, request: &Request<'_>) -> [Line; 2] {
-    let operation = request.line.split(' ').next().unwrap_or_default();
+    let operation = request.asked.operation();
     let (class, result) = match (request.answer, request.error) {
         (None, _) => ("soft-text", texts.t(Key::ZnodesResultPending)),
         (Some(_), Some(ZkError::NoAuth)) => ("alarm-text", texts.t(Key::ZnodesResultNoPermission)),
@@ -114,10 +115,11 @@ fn request_lines(texts: &Texts, request: &Request<'_>) -> [Line; 2] {
     };
 
     let short = format!(
-        "{operation} {}",
-        names::path_in(request.line).map_or(String::new(), |path| names::shortened(names::name(path), 7.0))
+        "{} {}",
+        operation.map_or("", Operation::name),
+        names::path_in(request.asked).map_or(String::new(), |path| names::shortened(names::name(path), 7.0))
     );
-    let asked = Line::new("", request.line.into()).or(short);
+    let asked = Line::new("", request.asked.line.to_string()).or(short);
     if request.is_stale {
         return [asked, Line::new("tree-news-text", texts.fill(Key::ZnodesResultStale, &[("result", &result)]))];
     }
@@ -125,14 +127,13 @@ fn request_lines(texts: &Texts, request: &Request<'_>) -> [Line; 2] {
         .map(|line| if request.is_recent { line } else { Line { class: "soft-text", ..line } })
 }
 
-fn success(texts: &Texts, operation: &str, answer: &str) -> String {
+fn success(texts: &Texts, operation: Option<Operation>, answer: &ClientResponse) -> String {
+    use Operation::{Get, GetAcl, GetAllChildrenNumber, GetEphemerals, List, Multi, MultiRead, Stat, WhoAmI};
+
     match operation {
-        "get" | "ls" => {
-            let value = answer.rsplit_once(" (version").map_or(answer, |(value, _)| value);
-            texts.fill(Key::ZnodesResultRead, &[("value", &value)])
-        }
-        "stat" => texts.t(Key::ZnodesResultExists),
-        "getAcl" | "getAllChildrenNumber" | "getEphemerals" | "multi" | "multiRead" | "whoami" => {
+        Some(Get | List) => texts.fill(Key::ZnodesResultRead, &[("value", &responses::value(texts, answer))]),
+        Some(Stat) => texts.t(Key::ZnodesResultExists),
+        Some(GetAcl | GetAllChildrenNumber | GetEphemerals | Multi | MultiRead | WhoAmI) => {
             responses::response(texts, answer)
         }
         _ => texts.t(Key::ZnodesResultDone),

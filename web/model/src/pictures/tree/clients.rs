@@ -9,7 +9,7 @@ use crate::texts::Key;
 use zebu_core::collections::order;
 use zebu_core::recipe::{Kind, State};
 use zebu_core::sim::command::ClientId;
-use zebu_core::sim::view::ClientView;
+use zebu_core::typed::view::ClientView;
 
 /// Widths in type sizes: of a disc with its margin, and of the narrowest, a usual and the widest caption.
 const DISC: f64 = 2.2;

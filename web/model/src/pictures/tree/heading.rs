@@ -9,8 +9,8 @@ use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::Area;
 use crate::pictures::colours::epoch_class;
 use crate::texts::Key;
-use zebu_core::sim::trace::TraceEvent;
 use zebu_core::tree::NodeKind;
+use zebu_core::typed::trace::TraceEvent;
 
 /// The title, and as many notes as have room after it. The area has one row or more.
 pub(super) fn draw(facts: &Facts<'_>, replica: &Replica<'_>, notes: Vec<Line>, area: Area) -> Group {

@@ -6,6 +6,7 @@ use std::cmp::Ordering;
 use zebu_core::client::command_line;
 use zebu_core::collections::order;
 use zebu_core::tree::{Node, Tree, path};
+use zebu_core::typed::message::ClientRequest;
 pub(super) use zebu_live::znodes::{child, is_within as is_in, sequence};
 
 /// The last part of a path.
@@ -70,9 +71,7 @@ pub(super) fn start_of_value(texts: &Texts, data: &[u8], length: Option<usize>, 
     }
 }
 
-/// The path in a request line.
-pub(super) fn path_in(line: &str) -> Option<&str> {
-    let (before, rest) = line.split_at(line.find('/')?);
-    let path = rest.split(if before.ends_with('"') { '"' } else { ' ' }).next()?;
-    path::validate(path).is_ok().then_some(path)
+/// The path in a request, if a znode can have it.
+pub(super) fn path_in(request: &ClientRequest) -> Option<&str> {
+    request.path().filter(|path| path::validate(path).is_ok())
 }

@@ -7,8 +7,9 @@ use super::{Facts, names, recipes};
 use crate::pictures::Scene;
 use zebu_core::collections::{BTreeSet, order};
 use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::sim::trace::TraceEvent;
 use zebu_core::tree::{Tree, path};
+use zebu_core::typed::message::Operation;
+use zebu_core::typed::trace::TraceEvent;
 use zebu_core::wire::client::EventKind;
 
 /// The most znodes that are chosen for one reason, without zoom.
@@ -151,7 +152,7 @@ fn changed(facts: &Facts<'_>, replica: &Replica<'_>) -> Vec<String> {
     let deleted = facts.scene.recent.iter().rev().filter_map(|entry| match &*entry.what {
         TraceEvent::WatchFired { kind: EventKind::Deleted, path, .. }
         | TraceEvent::Note { what: ProtocolEvent::ContainerRemoved { path }, .. } => Some(path.as_str()),
-        TraceEvent::Answered { line, error: None, .. } if line.starts_with("delete") => names::path_in(line),
+        TraceEvent::Answered { request, error: None, .. } if request.is(Operation::Delete) => names::path_in(request),
         _ => None,
     });
     paths.extend(deleted.take(MAX_CHANGES));

@@ -11,8 +11,8 @@ use crate::texts::Lang;
 use std::time::Duration;
 use zebu_core::compare::AnyWorld;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::sim::view::WorldView;
 use zebu_core::sim::{World, WorldSpec};
+use zebu_core::typed::view::WorldView;
 
 fn after(lesson: &str, passages: usize) -> State {
     let mut state = State::at_start_of(lesson, Lang::En);
@@ -61,7 +61,8 @@ impl Run {
             world.command(&command).unwrap();
             world.run_until(world.now() + Duration::from_millis(150));
         }
-        Run { view: world.view(), world: AnyWorld::ZooKeeper(Box::new(world)), state: State::new(Lang::En) }
+        let world = AnyWorld::ZooKeeper(Box::new(world));
+        Run { view: crate::world::World::view(&world), world, state: State::new(Lang::En) }
     }
 
     fn small(lines: &[&str]) -> Run {

@@ -6,12 +6,12 @@ use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::{Area, Point};
 use crate::pictures::Scene;
 use crate::texts::{Key, Texts};
-use zebu_core::client::{access, command_line};
+use zebu_core::client::access;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::ClientId;
-use zebu_core::sim::trace::TraceEvent;
-use zebu_core::sim::view::ZnodeView;
 use zebu_core::tree::{Node, NodeKind, Tree};
+use zebu_core::typed::trace::TraceEvent;
+use zebu_core::typed::view::ZnodeView;
 use zebu_core::wire::client::Request;
 
 /// The characters of a value that a view of the world has, so that old and new values can be compared.
@@ -293,11 +293,13 @@ fn removal(scene: &Scene<'_>, of: &str) -> Option<Key> {
     })?;
 
     let reason = activity::past(scene).find_map(|entry| match &*entry.what {
-        TraceEvent::Answered { line, answer, .. } if answer == of => match command_line::parse(line) {
-            Ok(Request::CreateTtl { .. }) => Some(Key::ZnodesRemovedTtl),
-            Ok(Request::Create { .. }) => Some(Key::ZnodesRemovedContainer),
-            _ => None,
-        },
+        TraceEvent::Answered { request, response, .. } if response.path() == Some(of) => {
+            match request.parsed.as_deref() {
+                Some(Request::CreateTtl { .. }) => Some(Key::ZnodesRemovedTtl),
+                Some(Request::Create { .. }) => Some(Key::ZnodesRemovedContainer),
+                _ => None,
+            }
+        }
         _ => None,
     });
     Some(reason.unwrap_or(Key::ZnodesRemoved))

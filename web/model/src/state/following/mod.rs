@@ -17,7 +17,7 @@ use crate::history::playback::pace::reading;
 use crate::texts::{Caption, Key};
 use your_turn::{Answer, Score};
 use zebu_core::id::ServerId;
-use zebu_core::sim::view::Place;
+use zebu_core::typed::view::Place;
 
 /// Seconds that a message travels, and that anything else takes before its change is shown.
 const FLIGHT: f64 = 1.3;

@@ -12,7 +12,7 @@ use crate::texts::Lang;
 use zebu_core::collections::BTreeSet;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::sim::view::DisplayState;
+use zebu_core::typed::view::DisplayState;
 
 /// Width, height and smallest type: a laptop, a small projector, a handout and a phone.
 const SCREENS: [(f64, f64, f64); 4] =
@@ -72,8 +72,7 @@ fn the_three_lessons_have_about_ten_messages_each_with_its_text_and_its_rule() {
             let Some(message) = reaction.message() else { continue };
             messages.insert(message.id);
 
-            let label =
-                state.wording().label(crate::follow::message::Meaning::of(message), &message.kind, &message.label);
+            let label = state.wording().label(&message.message);
             for (width, height, smallest_type) in SCREENS {
                 let drawing = Scene { size: (width, height), smallest_type, ..state.scene() }.draw(View::OneMessage);
                 let words = check::words(&drawing);

@@ -10,7 +10,7 @@ use crate::lessons::storyboard::Lesson;
 use crate::texts::Key;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
-use zebu_core::sim::view::Place;
+use zebu_core::typed::view::Place;
 
 /// Whether the first answer was right, by the moment of its reaction.
 pub(super) type Score = BTreeMap<u64, bool>;

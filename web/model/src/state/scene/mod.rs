@@ -9,7 +9,7 @@ use crate::lessons::storyboard::Show;
 use crate::pictures::{CLASS_TYPE, SMALL_TYPE, Scene};
 use crate::state::State;
 use std::rc::Rc;
-use zebu_core::sim::view::WorldView;
+use zebu_core::typed::view::WorldView;
 
 /// Microseconds of the run for which an event outside of a passage counts as recent.
 const RECENT: u64 = 3_000_000;

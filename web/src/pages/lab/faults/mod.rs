@@ -14,7 +14,7 @@ use yew::prelude::*;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::fault::{ActiveFaults, Fault, MessageAct, MessageRule, TimerAct};
-use zebu_core::sim::view::{Flight, Place};
+use zebu_core::typed::view::{Flight, Place};
 use zebu_lab_model::action::{Action, Target};
 use zebu_lab_model::forms::setup::seed_of;
 use zebu_lab_model::texts::{Key, Texts, faults};
@@ -164,12 +164,12 @@ fn server(t: &Texts, props: &Props) -> Html {
     }
 }
 
-pub fn message_name(f: &Flight) -> String {
+pub fn message_name(t: &Texts, f: &Flight) -> String {
     let end = |place: Place| match place {
         Place::Server(id) => id.to_string(),
         Place::Client(id) => id.to_string(),
     };
-    format!("{} {} · {} → {}", f.kind, f.label, end(f.from), end(f.to)).replace("  ", " ")
+    format!("{} · {} → {}", zebu_lab_model::texts::messages::message(t, &f.message), end(f.from), end(f.to))
 }
 
 fn messages(t: &Texts, props: &Props) -> Html {
@@ -182,10 +182,10 @@ fn messages(t: &Texts, props: &Props) -> Html {
             { for messages.iter().take(MESSAGES).map(|f| {
                 let held = active_faults.held.contains(&f.id);
                 let open = Action::Menu(Some(Target::Message(f.id)));
-                let label = t.fill(Key::FaultsMessage, &[("what", &message_name(f))]);
+                let label = t.fill(Key::FaultsMessage, &[("what", &message_name(t, f))]);
                 html! {
                     <li key={f.id}><Button class={classes!("small", held.then_some("held"))} {label} action={open}>
-                        <span class="mono">{ message_name(f) }</span>
+                        <span class="mono">{ message_name(t, f) }</span>
                         if held { <span class="quiet">{ t.t(Key::FaultsMessageHeld) }</span> }
                     </Button></li>
                 }

@@ -8,8 +8,10 @@ use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use zebu_core::id::{ServerId, SessionId};
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::sim::view::ClientView;
+use zebu_core::typed::view::ClientView;
+use zebu_core::typed::view::TranscriptEntry;
 use zebu_lab_model::action::Action;
+use zebu_lab_model::texts::messages;
 use zebu_lab_model::texts::{Key, Texts, members, responses};
 
 #[derive(Properties, PartialEq)]
@@ -82,13 +84,34 @@ pub fn Clients(Props { clients, servers, free, left, recipes }: &Props) -> Html 
     }
 }
 
-/// What was asked or answered. Of a configuration only who is in it: all of it is a click away.
-fn said(t: &Texts, text: &str, show: impl Fn(String) -> Html) -> Html {
-    match members::brief(t, text) {
-        Some(short) => html! {
-            <details class="brief"><summary>{ show(short) }</summary><p class="mono">{ text }</p></details>
+/// A text, folded behind its brief form if it has one.
+fn folded(brief: Option<String>, whole: String, show: fn(String) -> Html) -> Html {
+    match brief {
+        Some(brief) => html! {
+            <details class="brief"><summary>{ show(brief) }</summary><p class="mono">{ whole }</p></details>
         },
-        None => show(responses::label(t, text)),
+        None => show(whole),
+    }
+}
+
+fn exchange(t: &Texts, entry: &TranscriptEntry) -> Html {
+    let code = |text| html! { <code>{ text }</code> };
+    let answer = |text| html! { <span class="answer">{ text }</span> };
+
+    match entry {
+        TranscriptEntry::WatchEvent(event) => {
+            html! { <li class="event">{ code(messages::watch_event(t, event)) }</li> }
+        }
+        TranscriptEntry::Request(request, response) => html! {
+            <li class={classes!(entry.has_failed().then_some("failed"))}>
+                { folded(members::brief_request(t, request), request.line.to_string(), code) }
+                if let Some(response) = response {
+                    { folded(members::brief_response(t, response), responses::whole(t, response), answer) }
+                } else {
+                    <span class="wait">{ t.t(Key::ClientWaiting) }</span>
+                }
+            </li>
+        },
     }
 }
 
@@ -135,16 +158,7 @@ fn client(t: &Texts, c: &ClientView, left: &[(SessionId, u64, u64)], recipes: bo
             }
             <RecipeRow client={c.clone()}/>
             <ol class="talk">
-                { for c.transcript.iter().skip(skip).map(|entry| html! {
-                    <li class={classes!(entry.event.then_some("event"), entry.failed.then_some("failed"))}>
-                        { said(t, &entry.line, |text| html! { <code>{ text }</code> }) }
-                        { match &entry.answer {
-                            Some(answer) => said(t, answer, |text| html! { <span class="answer">{ text }</span> }),
-                            None if entry.event => html! {},
-                            None => html! { <span class="wait">{ t.t(Key::ClientWaiting) }</span> },
-                        } }
-                    </li>
-                }) }
+                { for c.transcript.iter().skip(skip).map(|entry| exchange(t, entry)) }
             </ol>
         </li>
     }

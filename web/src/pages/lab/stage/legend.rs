@@ -37,7 +37,7 @@ pub fn Legend(Props { legend }: &Props) -> Html {
                 { for legend.kinds.iter().map(|kind| {
                     let key = format!("legend.message.{kind}");
                     let text = if t.has(&key) { t.named(&key) } else { t.t(Key::LegendMessageOther) };
-                    html! { <li key={kind.clone()} data-kind={kind.clone()}><b>{ kind }</b><span>{ text }</span></li> }
+                    html! { <li key={kind.name()} data-kind={kind.name()}><b>{ kind.name() }</b><span>{ text }</span></li> }
                 }) }
             </ul>
         </section>

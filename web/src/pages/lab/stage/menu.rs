@@ -12,7 +12,7 @@ use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command, DiskDamage};
 use zebu_core::sim::deployment::Location;
 use zebu_core::sim::fault::ActiveFaults;
-use zebu_core::sim::view::{ClientView, DisplayState, ServerView, WorldView};
+use zebu_core::typed::view::{ClientView, DisplayState, ServerView, WorldView};
 use zebu_lab_model::action::{Action, Panel, Target};
 use zebu_lab_model::geometry::Point;
 use zebu_lab_model::pictures::servers::gestures::move_to;
@@ -171,7 +171,9 @@ fn title(t: &Texts, Props { view, target, site, .. }: &Props) -> String {
         Target::Server(id) => t.fill(Key::InspectorTitle, &[("id", &id)]),
         Target::Client(id) => t.fill(Key::RequestClient, &[("id", &id)]),
         Target::Link(a, b) => format!("{a}–{b}"),
-        Target::Message(id) => view.flights.iter().find(|f| f.id == id).map(message_name).unwrap_or_default(),
+        Target::Message(id) => {
+            view.flights.iter().find(|f| f.id == id).map(|flight| message_name(t, flight)).unwrap_or_default()
+        }
     }
 }
 

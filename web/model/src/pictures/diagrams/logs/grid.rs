@@ -1,14 +1,15 @@
 //! Which entry each server has in each column.
 
-use crate::follow::message;
 use crate::pictures::Scene;
 use crate::pictures::diagrams::{events, roster};
 use crate::texts::Key;
+use crate::texts::messages;
 use zebu_core::collections::BTreeSet;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::spec::Protocol;
-use zebu_core::sim::view::protocol::RaftStep;
-use zebu_core::sim::view::{LogCell, ServerView};
+use zebu_core::typed::message::Transaction;
+use zebu_core::typed::step::StepValue;
+use zebu_core::typed::view::{LogCell, ServerView};
 
 /// The most columns, and the most of them for entries that Raft has removed.
 const MAX_COLUMNS: usize = 12;
@@ -75,7 +76,7 @@ fn is_settled_session(scene: &Scene<'_>, column: &Column) -> bool {
     let is_settled = |server: &ServerView| {
         let entry = column.cell(server.id).and_then(|cell| find(server, cell.zxid));
         let is_shown = |entry: &LogCell| scene.options.details || scene.highlight.zxids.contains(&entry.zxid);
-        entry.is_some_and(|entry| message::is_session(&entry.label) && !is_shown(entry))
+        entry.is_some_and(|entry| entry.transaction.is_session() && !is_shown(entry))
     };
     scene.view.servers.iter().all(is_settled)
 }
@@ -123,18 +124,19 @@ pub fn find(server: &ServerView, zxid: Zxid) -> Option<&LogCell> {
 
 /// What a transaction does, if a server remembers it.
 pub fn content(scene: &Scene<'_>, zxid: Zxid) -> Option<String> {
-    servers_now_and_before(scene).find_map(|server| find(server, zxid)).map(|cell| shortened(scene, &cell.label))
+    servers_now_and_before(scene).find_map(|server| find(server, zxid)).map(|cell| shortened(scene, &cell.transaction))
 }
 
 /// Long paths differ at their end.
-fn shortened(scene: &Scene<'_>, label: &str) -> String {
+fn shortened(scene: &Scene<'_>, transaction: &Transaction) -> String {
     const KEPT: usize = 9;
+    let label = messages::transaction(scene.texts, transaction);
     let path = label.split('=').next().unwrap_or_default().chars().count();
-    match label {
-        "error" => scene.texts.t(Key::LogsRefusal),
-        "+session" => scene.texts.t(Key::LogsSessionOpened),
-        "−session" => scene.texts.t(Key::LogsSessionClosed),
-        _ if path <= KEPT + 3 => label.into(),
+    match transaction {
+        Transaction::Error => scene.texts.t(Key::LogsRefusal),
+        Transaction::OpenSession => scene.texts.t(Key::LogsSessionOpened),
+        Transaction::CloseSession => scene.texts.t(Key::LogsSessionClosed),
+        _ if path <= KEPT + 3 => label,
         _ => label.chars().take(1).chain(['…']).chain(label.chars().skip(path - KEPT + 2)).collect(),
     }
 }
@@ -143,8 +145,8 @@ fn cell(scene: &Scene<'_>, server: &ServerView, position: Position) -> Option<Ce
     let entry = match position {
         Position::Index(index) => server.log.get(index - 1)?,
         Position::Removed(index) => {
-            let (zxid, label) = *removed_by_raft(scene, server.id).get(index)?;
-            return Some(Cell { zxid, content: shortened(scene, label), status: Status::Removed });
+            let (zxid, removed) = removed_by_raft(scene, server.id).get(index)?;
+            return Some(Cell { zxid: *zxid, content: shortened(scene, removed), status: Status::Removed });
         }
         Position::Zxid(zxid) => match find(server, zxid) {
             Some(entry) => entry,
@@ -154,7 +156,7 @@ fn cell(scene: &Scene<'_>, server: &ServerView, position: Position) -> Option<Ce
             }
         },
     };
-    Some(Cell { zxid: entry.zxid, content: shortened(scene, &entry.label), status: status(scene, server, entry) })
+    Some(Cell { zxid: entry.zxid, content: shortened(scene, &entry.transaction), status: status(scene, server, entry) })
 }
 
 fn status(scene: &Scene<'_>, server: &ServerView, entry: &LogCell) -> Status {
@@ -208,9 +210,10 @@ fn is_lost(scene: &Scene<'_>, zxid: Zxid) -> bool {
 }
 
 /// The entries that a server of Raft has just removed. Its step lists them as `1:2 /x=A, 1:3 /x=B`.
-pub fn removed_by_raft<'a>(scene: &Scene<'a>, server: ServerId) -> Vec<(Zxid, &'a str)> {
-    let mut own = events::steps(scene.recent).filter(|(at, _)| *at == server).map(|(_, step)| step);
-    let list = own.find(|step| matches!(step.raft(), Some((RaftStep::Truncates, _)))).map_or("", |step| &step.value);
-    let entries = list.split(", ").filter_map(|entry| entry.split_once(' '));
-    entries.filter_map(|(zxid, label)| Some((message::zxid(zxid)?, label))).collect()
+pub fn removed_by_raft<'a>(scene: &Scene<'a>, server: ServerId) -> &'a [(Zxid, Transaction)] {
+    let removed = events::steps(scene.recent).find_map(|(at, step)| match &step.value {
+        StepValue::Removed(entries) if at == server => Some(entries.as_slice()),
+        _ => None,
+    });
+    removed.unwrap_or_default()
 }

@@ -18,7 +18,7 @@ use crate::texts::Key;
 use grid::{Cell, Column, Position, Status};
 use repair::Remark;
 use zebu_core::id::Zxid;
-use zebu_core::sim::view::{ConfigView, DisplayState, ServerView};
+use zebu_core::typed::view::{ConfigView, DisplayState, ServerView};
 
 /// In type sizes: the room between two columns, and for the remarks.
 const GAP: f64 = 0.4;

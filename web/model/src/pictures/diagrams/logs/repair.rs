@@ -1,15 +1,15 @@
 //! How a server's log was just brought up to date.
 
 use super::grid;
-use crate::follow::message;
 use crate::pictures::Scene;
 use crate::pictures::diagrams::events;
 use crate::texts::Key;
 use std::ops::RangeInclusive;
 use zebu_core::id::Zxid;
 use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
-use zebu_core::sim::view::protocol::StepKind;
-use zebu_core::sim::view::{DisplayState, ServerView};
+use zebu_core::typed::step::StepValue;
+use zebu_core::typed::view::protocol::StepKind;
+use zebu_core::typed::view::{DisplayState, ServerView};
 
 /// A frame around entries of a log, and the words beside it.
 pub struct Remark {
@@ -89,7 +89,10 @@ fn copied_history(scene: &Scene<'_>, server: &ServerView) -> Option<Remark> {
     let (_, step) = events::steps(scene.recent).find(|(at, step)| {
         *at == server.id && matches!(step.kind, StepKind::TakesHistory | StepKind::AcceptsHistory)
     })?;
-    let last = message::zxid(&step.value).filter(|last| *last > Zxid::ZERO)?;
+    let last = match step.value {
+        StepValue::Last(last) if last > Zxid::ZERO => last,
+        _ => return None,
+    };
     let detail = scene.texts.fill(Key::LogsCopiedFrom, &[("id", step.by.first()?)]);
     Some(repair(scene.texts.t(Key::LogsCopied), detail, Zxid::ZERO, last))
 }

@@ -18,7 +18,7 @@ pub use sale::messages;
 use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
-use zebu_core::sim::view::{ClientView, DisplayState, Place, ServerView};
+use zebu_core::typed::view::{ClientView, DisplayState, Place, ServerView};
 
 /// More servers have no room in a row, and get the usual stage.
 const MAX_SERVERS: usize = 3;

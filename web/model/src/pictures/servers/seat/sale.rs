@@ -1,12 +1,15 @@
 //! Reads a run as the sale of a seat. The seat is a znode, and a customer buys it by writing their letter into its first
 //! version.
 
+use crate::pictures::labelled::Labelled;
 use crate::texts::seat::{SEAT, is_about_seat};
 use crate::texts::{Key, Texts};
 use zebu_core::error::ZkError;
-use zebu_core::sim::view::{ClientView, DisplayState, Flight, LogCell, ServerView, TranscriptEntry, WorldView};
+use zebu_core::typed::message::{Message, MessageKind, Operation, Subject};
+use zebu_core::typed::view::{ClientView, DisplayState, Flight, LogCell, ServerView, TranscriptEntry, WorldView};
 
 const FREE: &str = "free";
+const TOO_LATE: ZkError = ZkError::BadVersion;
 
 /// What one server knows about the seat.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,11 +34,15 @@ impl<'a> Seat<'a> {
 }
 
 fn buyer(cell: &LogCell) -> Option<&str> {
-    cell.label.strip_prefix(SEAT)?.strip_prefix('=').filter(|value| *value != FREE)
+    cell.transaction.value_of(SEAT).filter(|value| *value != FREE)
 }
 
 pub fn has_ticket(customer: &ClientView) -> bool {
-    customer.transcript.iter().any(|entry| is_about_seat(&entry.line, "set") && entry.answer.is_some() && !entry.failed)
+    customer
+        .transcript
+        .iter()
+        .filter_map(TranscriptEntry::confirmed)
+        .any(|request| is_about_seat(request, Operation::Set))
 }
 
 /// The key of the words for how a customer's last request stands.
@@ -44,44 +51,40 @@ pub fn status(customer: &ClientView) -> Option<Key> {
         return Some(if customer.connected { Key::SeatWaits } else { Key::SeatNoAnswer });
     }
 
-    let TranscriptEntry { line, answer, failed, .. } = customer.transcript.last()?;
-    let answer = answer.as_deref()?;
-    if *failed {
-        return Some(if is_too_late(answer) { Key::SeatAlreadySold } else { Key::SeatFailed });
+    let TranscriptEntry::Request(request, Some(response)) = customer.transcript.last()? else { return None };
+    if response.has_failed() {
+        return Some(if response.error() == Some(TOO_LATE) { Key::SeatAlreadySold } else { Key::SeatFailed });
     }
-    (is_about_seat(line, "get") && answer.starts_with(&format!("\"{}\"", customer.id))).then_some(Key::SeatYours)
-}
 
-fn is_too_late(answer: &str) -> bool {
-    answer == ZkError::BadVersion.to_string()
+    let is_own = response.data()? == customer.id.to_string().as_bytes();
+    (is_about_seat(request, Operation::Get) && is_own).then_some(Key::SeatYours)
 }
 
 /// The messages in everyday words. Those that aren't about the seat are as small as heartbeats.
-pub fn messages(flights: &[Flight], view: &WorldView, texts: &Texts) -> Vec<Flight> {
-    let plain = |flight: &Flight| {
-        let words = message_key(flight, view).map(|key| texts.t(key));
-        let heartbeat = words.is_none();
-        Flight { kind: words.unwrap_or_default(), label: String::new(), epoch: None, heartbeat, ..flight.clone() }
-    };
-    flights.iter().filter(|flight| !flight.heartbeat).map(plain).collect()
+pub fn messages(flights: &[Flight], view: &WorldView, texts: &Texts) -> Vec<Labelled> {
+    let plain = |flight: &Flight| Labelled::plain(flight, message_key(&flight.message, view).map(|key| texts.t(key)));
+    flights.iter().filter(|flight| !flight.message.is_heartbeat).map(plain).collect()
 }
 
-fn message_key(flight: &Flight, view: &WorldView) -> Option<Key> {
-    let mut sales = view.servers.iter().flat_map(|server| &server.log).filter(|cell| buyer(cell).is_some());
-    let zxid = flight.label.split(' ').next()?;
-    let is_about_sale = flight.label.contains(SEAT) || sales.any(|cell| cell.zxid.to_string() == zxid);
+fn message_key(message: &Message, view: &WorldView) -> Option<Key> {
+    const SET: MessageKind = MessageKind::Operation(Operation::Set);
+    const GET: MessageKind = MessageKind::Operation(Operation::Get);
 
-    Some(match (flight.kind.as_str(), flight.reply) {
-        ("set", true) if is_too_late(&flight.label) => Key::SeatMessageNo,
-        ("get", true) => Key::SeatMessageAnswer,
-        ("REQUEST", _) => Key::SeatMessageRequest,
+    let subject = &message.subject;
+    let mut sales = view.servers.iter().flat_map(|server| &server.log).filter(|cell| buyer(cell).is_some());
+    let is_about_sale = subject.path() == Some(SEAT) || sales.any(|cell| Some(cell.zxid) == subject.zxid());
+
+    Some(match (message.kind, message.is_reply) {
+        (SET, true) if *subject == Subject::Error(TOO_LATE) => Key::SeatMessageNo,
+        (GET, true) => Key::SeatMessageAnswer,
+        (MessageKind::Request, _) => Key::SeatMessageRequest,
         _ if !is_about_sale => return None,
-        ("set", false) => Key::SeatMessageBuy,
-        ("set", true) => Key::SeatTicket,
-        ("get", false) => Key::SeatMessageWhose,
-        ("PROPOSAL", _) => Key::SeatMessageCopy,
-        ("ACK", _) => Key::SeatMessageNoted,
-        ("COMMIT", _) => Key::SeatMessageCounts,
+        (SET, false) => Key::SeatMessageBuy,
+        (SET, true) => Key::SeatTicket,
+        (GET, false) => Key::SeatMessageWhose,
+        (MessageKind::Proposal, _) => Key::SeatMessageCopy,
+        (MessageKind::Ack, _) => Key::SeatMessageNoted,
+        (MessageKind::Commit, _) => Key::SeatMessageCounts,
         _ => return None,
     })
 }

@@ -31,8 +31,10 @@ fn the_messages_of_a_sale_have_everyday_words() {
     while state.timeline().driver().outcome().is_none() {
         state.reduce(Action::Step);
         for message in super::messages(state.in_flight(), &state.view, &state.texts) {
-            if !message.heartbeat && !seen.contains(&message.kind) {
-                seen.push(message.kind);
+            if let Some(name) = message.name
+                && !seen.contains(&name)
+            {
+                seen.push(name);
             }
         }
     }

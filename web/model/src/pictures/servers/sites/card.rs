@@ -8,7 +8,7 @@ use crate::pictures::servers::site_plan::ROW;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::DeployedServer;
-use zebu_core::sim::view::{DisplayState, ServerView};
+use zebu_core::typed::view::{DisplayState, ServerView};
 
 impl Canvas<'_> {
     /// Writes the lines that have room. The card's tooltip gets all of them.

@@ -1,0 +1,77 @@
+//! Says what a packet of the network or a record of a disk is.
+
+use crate::sim::net::Payload;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::sync::Arc;
+use bytes::Bytes;
+use zebu_protocol::effect::Record;
+use zebu_protocol::error::ZkError;
+use zebu_protocol::id::Zxid;
+use zebu_protocol::wire::client::{ReplyHeader, Request, RequestHeader, WatcherEvent, xid};
+use zebu_protocol::wire::op::OpCode;
+use zebu_stream::message::{Message, MessageKind, Operation, Subject};
+
+/// The label of a record that is written to a disk.
+pub(crate) fn record(record: &Record) -> String {
+    match record {
+        Record::Txn { zxid, .. } => zxid.to_string(),
+        Record::Truncate { to } => format!("TRUNC {to}"),
+        Record::Install { zxid, .. } => format!("SNAP {zxid}"),
+        Record::AcceptedEpoch(epoch) => format!("acceptedEpoch {epoch}"),
+        Record::CurrentEpoch(epoch) => format!("currentEpoch {epoch}"),
+        Record::DiskIntact => "whole".into(),
+        Record::Membership(members) => format!("config {}", Zxid(members.last_seen().version())),
+    }
+}
+
+/// Describes a message without looking into the frames of clients.
+pub(crate) fn payload(payload: &Payload) -> Message {
+    match payload {
+        Payload::Notification(notification) => Message::of_vote(notification),
+        Payload::Packet(packet) => Message::of_packet(packet),
+        Payload::Syn => Message::new(MessageKind::Connect, Subject::Nothing),
+        Payload::Fin => Message::new(MessageKind::Close, Subject::Nothing),
+        Payload::Frame(_) => Message::new(MessageKind::Frame, Subject::Nothing),
+    }
+}
+
+/// Describes a frame from a client. The first one is the handshake.
+pub(crate) fn from_client(frame: &Bytes, first: bool) -> Message {
+    if first {
+        return Message::new(MessageKind::Connect, Subject::Nothing);
+    }
+
+    let Ok((header, rest)) = RequestHeader::decode(frame.clone()) else { return unreadable() };
+    let Some(op) = OpCode::from_code(header.op) else { return unreadable() };
+    let Ok(request) = Request::decode(op, rest) else { return unreadable() };
+    Message::new(MessageKind::Operation(Operation::of(&request)), Subject::Request(Arc::new(request)))
+}
+
+/// Describes a frame to a client. The first one is the response to the handshake. `asked` finds the request that a
+/// response belongs to.
+pub(crate) fn to_client(frame: &Bytes, first: bool, asked: impl FnOnce(i32) -> Option<Operation>) -> Message {
+    if first {
+        return Message::reply(MessageKind::Connected, Subject::Nothing);
+    }
+
+    let Ok((header, rest)) = ReplyHeader::decode(frame.clone()) else { return unreadable() };
+    match header.xid {
+        xid::EVENT => {
+            let subject = WatcherEvent::decode(rest).map_or(Subject::Unreadable, Subject::WatchEvent);
+            Message::new(MessageKind::WatchEvent, subject)
+        }
+        xid::PING => Message::reply(MessageKind::Pong, Subject::Nothing),
+        number => {
+            let subject = match header.err {
+                0 => Subject::Zxid(header.zxid),
+                code => ZkError::from_code(code).map_or(Subject::Unreadable, Subject::Error),
+            };
+            Message::reply(asked(number).map_or(MessageKind::Reply, MessageKind::Operation), subject)
+        }
+    }
+}
+
+pub(crate) fn unreadable() -> Message {
+    Message::new(MessageKind::Unreadable, Subject::Nothing)
+}

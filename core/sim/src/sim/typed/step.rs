@@ -1,0 +1,98 @@
+//! The steps that servers make in the compared protocols.
+
+use crate::sim::view::protocol::{RaftStep, StepKind};
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt;
+use zebu_protocol::id::{Epoch, ServerId, Zxid};
+use zebu_stream::message::Transaction;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ProtocolStep {
+    pub kind: StepKind,
+    /// In Raft, the step itself. `kind` is then the closest step of the other protocols.
+    pub raft: Option<RaftStep>,
+    pub id: StepId,
+    pub value: StepValue,
+    /// The servers it comes from or goes to.
+    pub by: Vec<ServerId>,
+}
+
+/// What a step belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepId {
+    Nothing,
+    /// An epoch, a term or a proposal number.
+    Number(Epoch),
+    /// A transaction or an entry of a log.
+    Zxid(Zxid),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum StepValue {
+    Nothing,
+    Write(Transaction),
+    /// The proposal that an acceptor had accepted before its promise.
+    Accepted {
+        number: u64,
+        value: String,
+    },
+    Decision {
+        commits: bool,
+    },
+    Abort(AbortReason),
+    /// The end of a history.
+    Last(Zxid),
+    /// The entries that a server has removed from its log.
+    Removed(Vec<(Zxid, Transaction)>),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AbortReason {
+    VotedNo,
+    Timeout,
+    Restart,
+}
+
+impl ProtocolStep {
+    /// The number of the transaction, proposal or epoch, which determines the colour.
+    pub fn number(&self) -> Option<Epoch> {
+        match self.id {
+            StepId::Nothing => None,
+            StepId::Number(number) => Some(number),
+            StepId::Zxid(zxid) => Some(zxid.epoch()),
+        }
+    }
+
+    pub fn zxid(&self) -> Option<Zxid> {
+        if let StepId::Zxid(zxid) = self.id { Some(zxid) } else { None }
+    }
+}
+
+impl From<Zxid> for StepId {
+    fn from(zxid: Zxid) -> StepId {
+        StepId::Zxid(zxid)
+    }
+}
+
+impl From<Epoch> for StepId {
+    fn from(epoch: Epoch) -> StepId {
+        StepId::Number(epoch)
+    }
+}
+
+impl From<u64> for StepId {
+    fn from(number: u64) -> StepId {
+        StepId::Number(Epoch(i64::try_from(number).unwrap_or(i64::MAX)))
+    }
+}
+
+impl fmt::Display for StepId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            StepId::Nothing => Ok(()),
+            StepId::Number(number) => number.fmt(f),
+            StepId::Zxid(zxid) => zxid.fmt(f),
+        }
+    }
+}
