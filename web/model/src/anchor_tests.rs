@@ -14,10 +14,10 @@ use zebu_core::typed::view::{Flight, Place};
 
 type Holds = fn(&State) -> bool;
 
-const LEADS: Holds = |state| state.leader().is_some();
-const HAS_SESSION: Holds = |state| state.view.clients.iter().any(|client| client.connected);
-const HAS_COMMITTED: Holds = |state| state.view.servers.iter().any(|server| server.committed.counter() == 2);
-const LEADS_AGAIN: Holds = |state| state.leader().is_some_and(|leader| leader.epoch.0 == 2);
+const LEADS: Holds = |state| state.playback.leader().is_some();
+const HAS_SESSION: Holds = |state| state.view().clients.iter().any(|client| client.connected);
+const HAS_COMMITTED: Holds = |state| state.view().servers.iter().any(|server| server.committed.counter() == 2);
+const LEADS_AGAIN: Holds = |state| state.playback.leader().is_some_and(|leader| leader.epoch.0 == 2);
 
 fn step_until(state: &mut State, holds: Holds) {
     assert!((0..2000).any(|_| state.reduce(Action::Step) && holds(state)));
@@ -52,8 +52,8 @@ fn changed(json: &Value, world: &str) -> Vec<Value> {
 
 /// Whether `holds` has become true with the last event.
 fn has_just_happened(state: &mut State, holds: Holds) -> bool {
-    let (moment, events, is_true) = (state.timeline().moment(), state.view.events, holds(state));
-    while state.view.events == events {
+    let (moment, events, is_true) = (state.timeline().moment(), state.view().events, holds(state));
+    while state.view().events == events {
         state.act(Action::StepBack);
     }
     let was_true = holds(state);
@@ -117,7 +117,7 @@ fn the_commands_and_bookmarks_of_a_link_stay_with_their_events() {
     fn proposal(state: &State) -> Option<&Flight> {
         let is_meant =
             |flight: &&Flight| flight.message.subject.path() == Some("/x") && flight.to == Place::Server(ServerId(1));
-        state.view.flights.iter().find(is_meant)
+        state.view().flights.iter().find(is_meant)
     }
     let mut state = connected(|state| state.act(Action::Time(TimeAction::Mark)));
     ask(&mut state);
@@ -134,7 +134,7 @@ fn the_commands_and_bookmarks_of_a_link_stay_with_their_events() {
         assert_eq!(state.notice_text(), state.texts.t(Key::FileRelocated), "{run}");
         assert_eq!((state.timeline().commands().len(), state.timeline().diverged()), (3, None));
         assert!(has_just_happened(&mut state, HAS_COMMITTED) && proposal(&state).is_some(), "{run}");
-        assert_eq!(State::at(&state.address()).notice, None, "it can be shared again");
+        assert_eq!(State::at(&state.location().address()).notice, None, "it can be shared again");
 
         state.act(Action::Time(TimeAction::GoMark(0)));
         assert!(has_just_happened(&mut state, LEADS), "{run}");

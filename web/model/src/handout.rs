@@ -33,7 +33,7 @@ pub fn moments(name: &str, lang: Lang) -> (Vec<Moment>, Option<ScenarioOutcome>)
     let mut moments = Vec::new();
     while state.finish_passage() {
         let Some(note) = state.passage().and_then(|passage| passage.note()) else { break };
-        moments.push(Moment { note: note.clone(), at: state.view.at, drawing: picture(&state, false) });
+        moments.push(Moment { note: note.clone(), at: state.view().at, drawing: picture(&state, false) });
     }
     (moments, state.timeline().driver().outcome().cloned())
 }

@@ -22,7 +22,7 @@ fn open(address: &Value) -> State {
 /// Each caption, with the digest of the view that it is about.
 fn passages(mut state: State) -> Vec<(String, u64)> {
     let passage =
-        || state.finish_passage().then(|| (state.passage().unwrap().note().unwrap().zh.clone(), state.view.digest()));
+        || state.finish_passage().then(|| (state.passage().unwrap().note().unwrap().zh.clone(), state.view().digest()));
     std::iter::from_fn(passage).collect()
 }
 
@@ -50,7 +50,7 @@ fn a_lesson_from_the_editor_and_its_draft_keep_their_words_and_their_run() {
 #[test]
 fn a_solution_of_a_puzzle_still_solves_it() {
     let state = open(&saved()["puzzle"]["link"]);
-    assert!(matches!(state.referee().unwrap().verdict, Verdict::Solved(_)));
+    assert!(matches!(state.playback.referee().unwrap().verdict, Verdict::Solved(_)));
 }
 
 #[test]
@@ -58,7 +58,7 @@ fn deployments_open_in_explore_and_in_the_lab() {
     for address in saved()["deployments"].as_array().unwrap() {
         match Route::parse(address.as_str().unwrap()).unwrap() {
             Route::Explore(deployments) => assert_eq!(deployments[0].servers[0].host, "zk1"),
-            _ => assert_eq!(open(address).deployment().unwrap().servers[0].host, "zk1"),
+            _ => assert_eq!(open(address).playback.deployment().unwrap().servers[0].host, "zk1"),
         }
     }
 }

@@ -25,7 +25,7 @@ impl Editing {
         }
 
         // The passages need the room.
-        state.panels = OpenPanels::default();
+        state.layout.panels = OpenPanels::default();
         let mut editor = Editor::new(Box::new(BrowserStorage), state);
         if let Some(file) = browser::handover::recorded() {
             editor.apply(Edit::OpenFile(file), state);

@@ -5,7 +5,6 @@ use crate::browser::film::{Film, Taken, Words};
 use crate::widgets::Button;
 use yew::prelude::*;
 use zebu_lab_model::action::{Action, Filming};
-use zebu_lab_model::state::lesson_text::scenario;
 use zebu_lab_model::texts::Key;
 
 impl App {
@@ -28,7 +27,7 @@ impl App {
 
     /// Whether the film stays where it is, because a passage of the lesson has ended and its summary is being read.
     pub(super) fn film_stays(&mut self) -> bool {
-        let note = scenario(&self.state).map(|lesson| lesson.note).unwrap_or_default();
+        let note = self.state.lesson_text().map(|lesson| lesson.note).unwrap_or_default();
         self.film.as_mut().is_some_and(|film| film.stays(&note))
     }
 
@@ -37,8 +36,8 @@ impl App {
         if !std::mem::take(&mut self.shoot) {
             return;
         }
-        let note = scenario(&self.state).map(|lesson| lesson.note).unwrap_or_default();
-        let under = Words { note, caption: self.words().text };
+        let note = self.state.lesson_text().map(|lesson| lesson.note).unwrap_or_default();
+        let under = Words { note, caption: self.current_caption().text };
         if let Some(Err(what)) = self.film.as_mut().map(|film| film.shoot(&under)) {
             self.film_failed(what);
         }

@@ -46,7 +46,7 @@ use zebu_lab_model::pictures::servers::Stage as StageModel;
 use zebu_lab_model::pictures::servers::layout::LayoutCache;
 use zebu_lab_model::route::embed;
 use zebu_lab_model::sharing::export;
-use zebu_lab_model::state::lesson_text::{ScenarioText, scenario};
+use zebu_lab_model::state::lesson_text::ScenarioText;
 use zebu_lab_model::state::{Mode, Notice, OpenPanels, State, welcome};
 use zebu_lab_model::texts::{Caption as Words, Key, Lang, deployments, protocols};
 
@@ -114,8 +114,8 @@ impl Component for App {
         let mut state = State::new(Lang::from_tag(query.lang.as_ref().unwrap_or(&browser::language())));
         appearance::begin(state.texts.lang, &state.texts.t(Key::AppTitle));
         state.view_options.take_answers(&browser::stored(ANSWERS).unwrap_or_default());
-        state.panels = OpenPanels::from_text(&browser::stored("zebu-panels").unwrap_or_default());
-        state.is_embedded = query.embed;
+        state.layout.panels = OpenPanels::from_text(&browser::stored("zebu-panels").unwrap_or_default());
+        state.layout.is_embedded = query.embed;
         let editing = editor::Editing::open(ctx, &mut state);
         if editing.is_none() {
             state.reduce(Action::Route(query.route(browser::hash())));
@@ -205,29 +205,29 @@ impl Component for App {
     fn view(&self, _: &Context<App>) -> Html {
         let s = &self.state;
         let t = &s.texts;
-        let scenario = scenario(s);
+        let scenario = s.lesson_text();
         let mode = match scenario {
-            _ if s.stage_mode => "stage",
-            None if s.welcome().is_some() => "welcome",
-            Some(_) if !s.tools => "lesson",
+            _ if s.layout.is_classroom => "stage",
+            None if s.mode.welcome().is_some() => "welcome",
+            Some(_) if !s.layout.tools => "lesson",
             _ => "all",
         };
         let centre = s.view_options.view.name();
         Lab { texts: t.clone(), send: self.send.clone() }.around(html! {
-            <div class={classes!("app", scenario.is_some().then_some("has-lesson"))} data-mode={mode} data-centre={centre} data-embed={s.is_embedded.to_string()}
+            <div class={classes!("app", scenario.is_some().then_some("has-lesson"))} data-mode={mode} data-centre={centre} data-embed={s.layout.is_embedded.to_string()}
                 data-live={self.live().kind()} data-editor={self.editor_page().map(|page| page.layout())}>
                 { self.editor_page().map_or_else(|| self.header(scenario.as_ref()), |page| page.view()) }
                 // Its buttons come before the many of the picture, for the keyboard.
                 // An `if` keeps its place in the list, so `main` stays the element whose size is watched.
-                if s.welcome().is_some() { { self.footer(None) } }
+                if s.mode.welcome().is_some() { { self.footer(None) } }
                 <main class="centre">
                     { self.live().view() }
-                    if s.welcome().is_some() {
-                        <p class="welcome-sentence" data-testid="welcome">{ self.words().text }</p>
-                    } else if let Some(referee) = s.referee() {
+                    if s.mode.welcome().is_some() {
+                        <p class="welcome-sentence" data-testid="welcome">{ self.current_caption().text }</p>
+                    } else if let Some(referee) = s.playback.referee() {
                         { band(s, referee) }
                     } else {
-                        <Caption words={self.words()} scenario={scenario.clone()} turn={s.turn()}/>
+                        <Caption words={self.current_caption()} scenario={scenario.clone()} turn={s.turn()}/>
                     }
                     <div class="stage-box" ref={self.stage_box.clone()} onclick={self.on_message(false)} oncontextmenu={self.on_message(true)}>
                         { self.shown_picture() }
@@ -238,10 +238,10 @@ impl Component for App {
                         if s.lasso { { self.lasso() } }
                     </div>
                 </main>
-                if s.welcome().is_none() { { self.footer(scenario) } }
-                if s.has_panels() { { self.panel_buttons() } }
+                if s.mode.welcome().is_none() { { self.footer(scenario) } }
+                if s.layout.has_panels(&s.mode) { { self.panel_buttons() } }
                 { kept(self.parts.show(Part::Drawer, || self.drawer())) }
-                <StageText rows={stage_text::rows(&s.view, s.mirror())} digest={s.digest} events={s.view.events} time={s.view.at.0} trace={s.trace_digest()}/>
+                <StageText rows={stage_text::rows(s.view(), s.playback.mirror())} digest={s.playback.digest} events={s.view().events} time={s.view().at.0} trace={s.playback.trace_digest()}/>
                 <p class="sr" role="status" aria-live="polite" data-testid="live">{ &self.spoken.1 }</p>
                 <ContextProvider<Option<Notice>> context={s.notice.clone()}>
                     { self.dialog() }
@@ -278,15 +278,15 @@ impl App {
         if *self.stage != stage {
             self.stage = Rc::new(stage);
         }
-        self.update_messages(self.state.jumped);
+        self.update_messages(self.state.playback.jumped);
     }
 
     /// The live region says what happened, but never faster than it can be spoken.
     fn update_live_region(&mut self) {
         let now = browser::clock();
         if now - self.spoken.0 >= SPEECH || !self.state.player().is_playing() {
-            let words = self.words();
-            let note = scenario(&self.state).map(|l| l.note).unwrap_or_default();
+            let words = self.current_caption();
+            let note = self.state.lesson_text().map(|l| l.note).unwrap_or_default();
             let change = if self.state.is_following() { words.why.as_str() } else { "" };
             let text = format!("{note} {} {change}", words.text);
             if text != self.spoken.1 {
@@ -297,12 +297,12 @@ impl App {
 
     fn presenter_texts(&self) -> PresenterTexts {
         let t = &self.state.texts;
-        let (words, scenario) = (self.words(), scenario(&self.state));
+        let (words, scenario) = (self.current_caption(), self.state.lesson_text());
         let l = scenario.as_ref();
         let place = l.map(|l| t.fill(Key::ScenarioOf, &[("n", &l.place.0), ("all", &l.place.1)])).unwrap_or_default();
         let title = l.map_or_else(|| t.t(Key::AppFree), |l| format!("{} · {place}", l.title));
         let then = self.state.next_note().unwrap_or_default();
-        let time = t.fill(Key::TimeS, &[("n", &format!("{:.2}", self.state.view.at.0 as f64 / 1e6))]);
+        let time = t.fill(Key::TimeS, &[("n", &format!("{:.2}", self.state.view().at.0 as f64 / 1e6))]);
         vec![
             ("title", title),
             ("note", l.map(|l| l.note.clone()).unwrap_or_default()),
@@ -317,20 +317,20 @@ impl App {
 
     fn header(&self, scenario: Option<&ScenarioText>) -> Html {
         let (state, t) = (&self.state, &self.state.texts);
-        let (section, title) = match state.mode() {
+        let (section, title) = match &state.mode {
             Mode::Lesson(_) => (Section::Lessons, scenario.map(|scenario| scenario.title.clone()).unwrap_or_default()),
             Mode::Welcome(_) => (Section::Welcome, t.t(Key::WelcomeTitle)),
             Mode::Live(_) => (Section::Live, t.t(Key::WelcomeReal)),
             Mode::WhatIf(_) => (Section::WhatIf, t.t(Key::LiveWhatif)),
             Mode::Free => (Section::Free, self.setup_text()),
         };
-        html! { <Header {section} {title} is_classroom={state.stage_mode}/> }
+        html! { <Header {section} {title} is_classroom={state.layout.is_classroom}/> }
     }
 
     fn setup_text(&self) -> String {
         let spec = self.state.spec();
         let t = &self.state.texts;
-        if let Some(deployment) = self.state.deployment() {
+        if let Some(deployment) = self.state.playback.deployment() {
             return format!("{} · {} {}", deployments::name(t, deployment), t.t(Key::SetupSeed), spec.seed);
         }
 
@@ -378,7 +378,7 @@ impl App {
     fn share(&self) -> Html {
         let s = &self.state;
         let run = s.run();
-        let (saved, short) = s.addresses_to_share(&run);
+        let (saved, short) = s.location().addresses_to_share(&run);
         let file = {
             let (run, records) = (run.clone(), s.records());
             Callback::from(move |kind: FileKind| match kind {
@@ -409,7 +409,7 @@ impl App {
     /// Tells the surrounding page the current moment.
     fn notify_parent(&mut self) {
         let now = (self.state.timeline().moment(), self.state.player().is_playing());
-        if self.state.is_embedded && self.told != Some(now) {
+        if self.state.layout.is_embedded && self.told != Some(now) {
             self.told = Some(now);
             let json = format!("{{\"zebu\":\"moment\",\"moment\":{},\"playing\":{}}}", now.0, now.1);
             browser::notify_parent(&json);
@@ -417,17 +417,17 @@ impl App {
     }
 
     fn need(&self) -> usize {
-        self.state.view.servers.first().map_or(1, |s| s.quorum)
+        self.state.view().servers.first().map_or(1, |s| s.quorum)
     }
 
     /// The sentence and the reason of this moment.
-    fn words(&self) -> Words {
+    fn current_caption(&self) -> Words {
         if let Some(caption) = self.draft_caption() {
             return Words { text: caption.into(), why: String::new() };
         }
-        match self.state.welcome() {
-            Some(_) => Words { text: welcome::sentence(&self.state), why: String::new() },
-            None => self.state.words(),
+        match self.state.mode.welcome() {
+            Some(_) => Words { text: welcome::sentence(&self.state.playback, &self.state.texts), why: String::new() },
+            None => self.state.narrator().caption(),
         }
     }
 }

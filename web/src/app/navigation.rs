@@ -17,7 +17,7 @@ pub(super) fn take_over(state: &mut State) -> AddressBar {
     state.reduce(action);
 
     let mut address = AddressBar::new(state);
-    address.write(&state.address(), false);
+    address.write(&state.location().address(), false);
     address
 }
 
@@ -32,8 +32,8 @@ impl App {
 
         // With its own key, each page begins at its top and takes the focus.
         html! {
-            <Course key={page.name()} {page} query={state.navigation.query.clone()} path={state.path()}
-                current={state.course_lesson().map(String::from)}/>
+            <Course key={page.name()} {page} query={state.navigation.query.clone()} path={state.navigation.path(&state.mode)}
+                current={state.mode.course_lesson().map(String::from)}/>
         }
     }
 
@@ -57,7 +57,7 @@ impl App {
         }
 
         self.address.follow(&self.state);
-        if !self.state.is_covered() {
+        if !self.state.location().is_covered() {
             self.origin = None;
         }
 

@@ -84,8 +84,8 @@ impl App {
     fn panel(&self, panel: Panel) -> Html {
         let state = &self.state;
         let (now, flow) = (state.timeline().moment(), state.timeline().history().flow());
-        let left_out = knowledge::without_details(state.mirror());
-        let has_no_stream = !left_out.is_empty() && left_out.len() == state.view.servers.len();
+        let left_out = knowledge::without_details(state.playback.mirror());
+        let has_no_stream = !left_out.is_empty() && left_out.len() == state.view().servers.len();
 
         match panel {
             Panel::Events if has_no_stream && self.entries().is_empty() => {
@@ -93,12 +93,12 @@ impl App {
                 html! { <p class="live-gap">{ state.texts.fill(Key::LiveNeedsStream, &[("servers", &servers)]) }</p> }
             }
             Panel::Clients => html! {
-                <Clients clients={state.view.clients.clone()} servers={state.servers()} free={state.free_client()}
+                <Clients clients={state.view().clients.clone()} servers={state.playback.servers()} free={state.playback.free_client()}
                     left={self.left_of_sessions()} recipes={state.spec().protocol.is_zookeeper() && state.live().is_none()}/>
             },
             Panel::Faults => self.faults(),
             Panel::Members => self.members(),
-            Panel::Protocol => model::view(&state.texts, &state.view),
+            Panel::Protocol => model::view(&state.texts, state.view()),
             Panel::Server => self.server_panel(),
             Panel::Events => html! { <EventList entries={self.entries()} {now} need={self.need()}/> },
             Panel::Timeline => self.timeline_details(),
@@ -109,13 +109,13 @@ impl App {
     }
 
     fn server_panel(&self) -> Html {
-        let (state, mirror) = (&self.state, self.state.mirror());
-        let Some(server) = state.view.servers.iter().find(|server| server.id == state.selected) else {
+        let (state, mirror) = (&self.state, self.state.playback.mirror());
+        let Some(server) = state.view().servers.iter().find(|server| server.id == state.selected) else {
             return html! {};
         };
         let totals = mirror.and_then(|mirror| Totals::of(mirror.server(server.id)?));
         let (differs, owners) = (differences(&state.scene(), state.selected), self.owners());
-        let inspected = Inspected { server: server.clone(), differs, owners, now: state.view.at, totals };
+        let inspected = Inspected { server: server.clone(), differs, owners, now: state.view().at, totals };
 
         html! {
             <>
@@ -129,14 +129,14 @@ impl App {
 
     fn faults(&self) -> Html {
         let state = &self.state;
-        let voters = state.view.servers.iter().filter(|server| server.kind == MemberKind::Participant);
+        let voters = state.view().servers.iter().filter(|server| server.kind == MemberKind::Participant);
         let voters: Vec<ServerId> = voters.map(|server| server.id).collect();
         html! {
             <>
                 { timed::panel(state, &self.send) }
-                <Links servers={state.servers()} {voters} links={state.view.links.clone()} lasso={state.lasso}/>
+                <Links servers={state.playback.servers()} {voters} links={state.view().links.clone()} lasso={state.lasso}/>
                 if state.live().is_none() {
-                    <Faults servers={state.servers()} selected={state.selected} active_faults={state.time.active_faults.clone()}
+                    <Faults servers={state.playback.servers()} selected={state.selected} active_faults={state.time.active_faults.clone()}
                         messages={self.messages()}/>
                 }
             </>
@@ -145,20 +145,24 @@ impl App {
 
     fn members(&self) -> Html {
         let state = &self.state;
-        let known =
-            state.leader().into_iter().chain(&state.view.servers).find_map(|server| server.details.members.clone());
-        html! { if let Some(members) = known { <Members servers={state.servers()} {members}/> } }
+        let known = state
+            .playback
+            .leader()
+            .into_iter()
+            .chain(&state.view().servers)
+            .find_map(|server| server.details.members.clone());
+        html! { if let Some(members) = known { <Members servers={state.playback.servers()} {members}/> } }
     }
 
     fn checks(&self) -> Html {
         let state = &self.state;
         let words = |moment| state.texts.fill(Key::CheckReplayBroken, &[("n", &moment), ("seed", &state.spec().seed)]);
-        html! { <Checks checks={state.view.checks.clone()} diverged={state.timeline().diverged().map(words)} moments={self.violations()}/> }
+        html! { <Checks checks={state.view().checks.clone()} diverged={state.timeline().diverged().map(words)} moments={self.violations()}/> }
     }
 
     fn timeline_details(&self) -> Html {
         let (state, t) = (&self.state, &self.state.texts);
-        let (run, view) = (state.timeline(), &state.view);
+        let (run, view) = (state.timeline(), state.view());
         let epoch =
             view.servers.iter().filter(|server| server.serving).map(|server| server.epoch).max().unwrap_or_default();
         let next = next_event::text(t, view).unwrap_or_else(|| t.t(Key::PlayNothing));
@@ -167,8 +171,8 @@ impl App {
         html! {
             <div class="panel-form">
                 { time_travel::branches(t, &run.branches(), |moment| run.history().place(moment)) }
-                <TimeMenu servers={state.servers()} {epoch} bookmarks={state.time.bookmarks.clone()} highlights={self.highlights()} incidents={self.live().earlier_incidents()}/>
-                if matches!(state.mode(), Mode::Free) && self.editing.is_none() {
+                <TimeMenu servers={state.playback.servers()} {epoch} bookmarks={state.time.bookmarks.clone()} highlights={self.highlights()} incidents={self.live().earlier_incidents()}/>
+                if matches!(&state.mode, Mode::Free) && self.editing.is_none() {
                     <Button label={t.t(Key::RecordButton)} action={Action::Record}/>
                 }
                 if state.live().is_none() {
@@ -197,7 +201,7 @@ impl App {
         if s.player().is_playing() {
             return Vec::new();
         }
-        s.view.flights.iter().filter(|f| !f.message.is_heartbeat).cloned().collect()
+        s.view().flights.iter().filter(|f| !f.message.is_heartbeat).cloned().collect()
     }
 
     /// The part of the event list around this moment.
@@ -211,8 +215,8 @@ impl App {
 
     /// What the leader has left of each session: microseconds, and of how many.
     fn left_of_sessions(&self) -> Vec<(SessionId, u64, u64)> {
-        let view = &self.state.view;
-        let sessions = self.state.leader().into_iter().flat_map(|s| &s.sessions);
+        let view = self.state.view();
+        let sessions = self.state.playback.leader().into_iter().flat_map(|s| &s.sessions);
         let left = sessions.filter_map(|session| {
             let left = session.expires?.since(view.at).as_micros();
             let of = u64::try_from(session.timeout_ms).unwrap_or(0) * 1000;
@@ -222,12 +226,12 @@ impl App {
     }
 
     fn owners(&self) -> Vec<(SessionId, String)> {
-        self.state.view.clients.iter().filter_map(|c| Some((c.session?, c.id.to_string()))).collect()
+        self.state.view().clients.iter().filter_map(|c| Some((c.session?, c.id.to_string()))).collect()
     }
 
     /// The violated invariants with their moments, as far as played.
     fn violations(&self) -> Vec<(Rule, u64)> {
-        if self.state.view.checks.iter().all(|c| c.broken.is_none()) {
+        if self.state.view().checks.iter().all(|c| c.broken.is_none()) {
             return Vec::new();
         }
         let highlights = self.state.timeline().history().highlights();

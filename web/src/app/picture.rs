@@ -39,8 +39,8 @@ pub(super) fn stage(state: &State, layout_cache: &mut LayoutCache) -> StageModel
     let mut marks = Marks {
         has_controls: state.live().is_none_or(Live::has_controls),
         is_scripted: state.scenario().is_some() && state.timeline().driver().outcome().is_none()
-            || state.referee().is_some_and(|referee| referee.puzzle.is_some()),
-        spoken: state.caption_entry().and_then(|entry| captions::subject(&entry.what)),
+            || state.playback.referee().is_some_and(|referee| referee.puzzle.is_some()),
+        spoken: state.narrator().caption_entry().and_then(|entry| captions::subject(&entry.what)),
         ..Marks::default()
     };
     if let Some(pick) = state.view_options.pick {
@@ -56,7 +56,7 @@ pub(super) fn stage(state: &State, layout_cache: &mut LayoutCache) -> StageModel
 impl App {
     pub(super) fn shown_picture(&self) -> Html {
         let s = &self.state;
-        let glides = !s.jumped && !self.is_too_fast() && !self.reduced.holds();
+        let glides = !s.playback.jumped && !self.is_too_fast() && !self.reduced.holds();
         match s.view_options.view {
             View::Servers => html! {
                 <Stage stage={self.stage.clone()} {glides} packets={self.painter.root()}/>
@@ -69,7 +69,9 @@ impl App {
             View::Health => live::health::view(s, &self.send),
             View::Applications => live::applications::view(s),
             View::Incidents => live::incidents::view(s),
-            View::SpaceTime if s.view.servers.iter().any(|server| knowledge::has_details(s.mirror(), server.id)) => {
+            View::SpaceTime
+                if s.view().servers.iter().any(|server| knowledge::has_details(s.playback.mirror(), server.id)) =>
+            {
                 self.spacetime()
             }
             view => html! { <Picture drawing={s.scene().draw(view)} {glides}/> },
@@ -84,10 +86,10 @@ impl App {
     pub(super) fn update_messages(&mut self, jumped: bool) {
         self.painter.set_too_fast(self.is_too_fast());
         let now = self.state.timeline().world().now();
-        let State { view, view_options, texts, .. } = &self.state;
-        let flights = self.state.in_flight();
+        let State { view_options, texts, .. } = &self.state;
+        let flights = self.state.playback.in_flight();
         let messages = match view_options.view {
-            View::Seat => seat::messages(flights, view, texts),
+            View::Seat => seat::messages(flights, self.state.view(), texts),
             _ => Labelled::all(texts, flights, self.stage.shows_zxids),
         };
         self.painter.update(&messages, now, &self.stage, jumped);
@@ -99,11 +101,11 @@ impl App {
         else {
             return html! {};
         };
-        let (scene, client) = (s.scene(), s.view.clients.iter().find(|client| Target::Client(client.id) == target));
+        let (scene, client) = (s.scene(), s.view().clients.iter().find(|client| Target::Client(client.id) == target));
         let at = self.place_of(target).unwrap_or(point(s.size.0 / 2.0, s.size.1 / 2.0));
         html! {
-            <Menu {target} {at} size={s.size} view={s.view.clone()} active_faults={s.time.active_faults.clone()}
-                subject={subject(&scene)} home={client.and_then(|client| home(&scene, client))} free_client={s.free_client()}
+            <Menu {target} {at} size={s.size} view={s.view().clone()} active_faults={s.time.active_faults.clone()}
+                subject={subject(&scene)} home={client.and_then(|client| home(&scene, client))} free_client={s.playback.free_client()}
                 site={timed::site(s, target)} timed_faults={timed::menu(s, target)}
                 puzzle_moves={puzzle::controls::menu(s, target)}/>
         }
@@ -122,7 +124,7 @@ impl App {
             Target::Link(a, b) => middle(Place::Server(a), Place::Server(b)),
             Target::Message(id) => self
                 .state
-                .view
+                .view()
                 .flights
                 .iter()
                 .find(|flight| flight.id == id)
@@ -165,7 +167,7 @@ impl App {
 
     pub(super) fn legend(&self) -> LegendModel {
         let has_messages = self.state.view_options.view == View::Servers;
-        LegendModel::new(&self.shown_drawing(), if has_messages { &self.state.view.flights } else { &[] })
+        LegendModel::new(&self.shown_drawing(), if has_messages { &self.state.view().flights } else { &[] })
     }
 
     fn diagram(&self) -> Diagram {
@@ -173,14 +175,14 @@ impl App {
         let (history, now) = (s.timeline().history(), s.timeline().moment());
         let light = s.view_options.pick.map(|p| history.flow().light(p.place, p.moment));
         let text = match s.size.0 {
-            _ if s.stage_mode => 24.0,
+            _ if s.layout.is_classroom => 24.0,
             width if width > 1000.0 => TEXT * 1.25,
             _ => TEXT,
         };
         let window = (s.size.1, text);
         Diagram::new(
             &self.state.texts,
-            &knowledge::detailed(s.mirror(), &s.view),
+            &knowledge::detailed(s.playback.mirror(), s.view()),
             history.flow(),
             history.entries(),
             now,

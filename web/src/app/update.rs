@@ -28,7 +28,7 @@ impl App {
         let changed = self.advance(dt, far);
 
         let playing = self.state.player().is_playing();
-        let haste = match far {
+        let rate = match far {
             true => FrameRate::Far,
             false if playing && self.state.player().speed() > 0 => FrameRate::Fast,
             false => FrameRate::Normal,
@@ -39,8 +39,8 @@ impl App {
         self.shoot = filming;
 
         // While the slider is dragged, each move draws one more part; when it rests, all are drawn.
-        let is_stale = self.parts.is_stale() && !self.state.is_dragging();
-        let draw = self.pace.draw(at, changed || is_stale, haste) || filming;
+        let is_stale = self.parts.is_stale() && !self.state.playback.is_dragging();
+        let draw = self.pace.draw(at, changed || is_stale, rate) || filming;
         if draw {
             self.drawing = Some(browser::clock());
             if playing {
@@ -81,7 +81,7 @@ impl App {
         let limit = if self.film.is_some() { FILM_MOVES } else { self.pace.limit() };
         let begun = browser::clock();
 
-        let real_leader = |state: &State| Some(state.mirror()?.leader()?.0.id);
+        let real_leader = |state: &State| Some(state.playback.mirror()?.leader()?.0.id);
         let leader = real_leader(&self.state);
         let changed = self.state.reduce(Action::Frame(dt, limit));
         if self.reduced.holds() {
@@ -138,7 +138,7 @@ impl App {
             self.picture();
         }
         if changes_panels {
-            browser::store("zebu-panels", &self.state.panels.as_text());
+            browser::store("zebu-panels", &self.state.layout.panels.as_text());
         }
         if changes_language {
             appearance::choose_language(self.state.texts.lang, &self.state.texts.t(Key::AppTitle));

@@ -26,14 +26,21 @@ pub struct AddressBar {
 impl AddressBar {
     /// Takes the current address to stand for this state.
     pub fn new(state: &State) -> AddressBar {
-        let (hash, position) = (browser::hash(), state.position());
-        let covered = (!state.is_covered()).then(|| hash.clone());
-        AddressBar { hash, screen: state.screen(), is_arriving: position.is_none(), position, covered, busy_until: 0.0 }
+        let (hash, position) = (browser::hash(), state.location().position());
+        let covered = (!state.location().is_covered()).then(|| hash.clone());
+        AddressBar {
+            hash,
+            screen: state.location().screen(),
+            is_arriving: position.is_none(),
+            position,
+            covered,
+            busy_until: 0.0,
+        }
     }
 
     /// What to do for an address that the browser has gone to.
     pub fn action(&self, state: &State, hash: String) -> Action {
-        if state.is_covered() && self.covered.as_ref() == Some(&hash) {
+        if state.location().is_covered() && self.covered.as_ref() == Some(&hash) {
             return Action::Open(None);
         }
         Action::Route(if hash.is_empty() { embed::parse(&browser::search()).route(hash) } else { hash })
@@ -47,7 +54,7 @@ impl AddressBar {
 
     /// Writes the address if the state has changed. Another screen gets a new entry in the history.
     pub fn follow(&mut self, state: &State) {
-        let (screen, position) = (state.screen(), state.position());
+        let (screen, position) = (state.location().screen(), state.location().position());
         let is_new_screen = screen != self.screen;
         if !is_new_screen {
             if position.is_none() || position == self.position {
@@ -63,8 +70,8 @@ impl AddressBar {
         }
 
         // An embed shares the history of the page around it. Another hash means that its event is still to come.
-        if !state.is_embedded && browser::hash() == self.hash {
-            self.write(&state.address(), is_new_screen);
+        if !state.layout.is_embedded && browser::hash() == self.hash {
+            self.write(&state.location().address(), is_new_screen);
             (self.screen, self.position, self.is_arriving) = (screen, position, false);
         }
     }

@@ -62,7 +62,7 @@ pub struct ComparePage {
     painters: Vec<Painter>,
     standings: Vec<RunStatus>,
     frames: FrameLoop,
-    stage_mode: bool,
+    is_classroom: bool,
     /// The panes that the classroom mode shows beside each other.
     chosen: [usize; 2],
     shows_results: bool,
@@ -95,7 +95,7 @@ impl Component for ComparePage {
             layouts,
             painters,
             frames: FrameLoop::start(ctx.link().callback(Msg::Frame)),
-            stage_mode: false,
+            is_classroom: false,
             chosen: [0, blocking],
             shows_results: false,
             shows_help: false,
@@ -132,8 +132,8 @@ impl Component for ComparePage {
                 self.picture(true);
                 appearance::choose_language(lang, &self.texts.t(Key::CompareTitle));
             }
-            Msg::Do(Action::StageMode) => {
-                self.stage_mode = !self.stage_mode;
+            Msg::Do(Action::Classroom) => {
+                self.is_classroom = !self.is_classroom;
                 self.picture(true);
             }
             Msg::Do(Action::Faster(by)) => self.side.faster(by),
@@ -178,8 +178,8 @@ impl Component for ComparePage {
     fn view(&self, ctx: &Context<ComparePage>) -> Html {
         let t = &self.texts;
         Lab { texts: t.clone(), send: self.send.clone() }.around(html! {
-            <div class="side" data-mode={if self.stage_mode { "stage" } else { "all" }}>
-                <HeaderWithDialogs section={Section::Comparison} title={t.t(Key::CompareTitle)} is_classroom={self.stage_mode}/>
+            <div class="side" data-mode={if self.is_classroom { "stage" } else { "all" }}>
+                <HeaderWithDialogs section={Section::Comparison} title={t.t(Key::CompareTitle)} is_classroom={self.is_classroom}/>
                 <main class="side-main">
                     <p class="side-lead">{ t.t(Key::CompareLead) }</p>
                     <div class="side-panes" hidden={self.shows_results}>
@@ -258,7 +258,7 @@ impl ComparePage {
     /// A stage grows with its room. In a small room it says less, so that its type stays legible.
     fn stage_size(&self) -> (f64, f64) {
         let (width, height) = self.room;
-        let smallest = if self.stage_mode && width > 450.0 { CLASS_TYPE } else { SMALL_TYPE };
+        let smallest = if self.is_classroom && width > 450.0 { CLASS_TYPE } else { SMALL_TYPE };
         let scale = (width / SIZE.0).min(height / SIZE.1).max(smallest / TYPE);
         ((width / scale).max(320.0), (height / scale).max(240.0))
     }
@@ -323,17 +323,17 @@ impl ComparePage {
 
     /// Whether the classroom mode shows other panes.
     fn is_hidden(&self, index: usize) -> bool {
-        self.stage_mode && !self.chosen.contains(&index)
+        self.is_classroom && !self.chosen.contains(&index)
     }
 
     fn order(&self, index: usize) -> Option<String> {
         let place = self.chosen.iter().position(|chosen| *chosen == index)?;
-        self.stage_mode.then(|| format!("order: {place}"))
+        self.is_classroom.then(|| format!("order: {place}"))
     }
 
     /// The title of a pane. In classroom mode, it changes what is shown in this place.
     fn title(&self, ctx: &Context<ComparePage>, index: usize, name: String) -> Html {
-        let place = self.chosen.iter().position(|chosen| *chosen == index).filter(|_| self.stage_mode);
+        let place = self.chosen.iter().position(|chosen| *chosen == index).filter(|_| self.is_classroom);
         let Some(place) = place else { return html! { <h2>{ name }</h2> } };
         let t = &self.texts;
         let names = self.side.panes().iter().map(|pane| protocols::protocol(t, pane.protocol));

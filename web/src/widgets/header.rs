@@ -102,7 +102,7 @@ fn HeadMenu(&MenuProps { section, is_classroom }: &MenuProps) -> Html {
             <Button label={t.t(Key::ShareShare)} action={open(Dialog::Share)} disabled={has_real_data || section == Section::Comparison}/>
             <Button label={t.t(Key::HeadSetup)} action={open(Dialog::Setup)} disabled={has_real_data}/>
             <Button label={t.t(Key::ExamTitle)} action={open(Dialog::Exam)}/>
-            <Button class="head-classroom" label={t.t(Key::HeadStage)} action={Action::StageMode} pressed={is_classroom}
+            <Button class="head-classroom" label={t.t(Key::HeadStage)} action={Action::Classroom} pressed={is_classroom}
                     title={format!("{} (s)", t.t(Key::HeadStage))}/>
             <Button label={t.t(Key::LessonsSearch)} action={open(Dialog::Course(Page::Search))}/>
             <button type="button" class="btn" lang={language.tag()} title={t.t(Key::HeadLangLabel)}
@@ -132,7 +132,7 @@ pub fn HeaderWithDialogs(props: &Props) -> Html {
         Action::Open(Some(Dialog::Exam)) => browser::go(&Route::Exam(Default::default())),
         Action::Open(Some(Dialog::Share)) => page.emit(action),
         Action::Open(dialog) => show.set(dialog),
-        Action::Language(_) | Action::StageMode => page.emit(action),
+        Action::Language(_) | Action::Classroom => page.emit(action),
         Action::Route(hash) => browser::go_to_hash(&hash),
         Action::Live(_) => browser::go(&Route::Live),
         action => browser::handover::open_lab_with(action),

@@ -47,7 +47,7 @@ pub fn action(key: &str, shift: bool, focus: Focus, dialog: Option<Dialog>) -> O
         "k" => Action::KillSelected,
         "f" => Action::FreezeSelected,
         "h" => Action::Command(Command::HealAll),
-        "s" | "p" => Action::StageMode,
+        "s" | "p" => Action::Classroom,
         "u" => Action::Time(TimeAction::Undo),
         "g" => Action::Lasso,
         "?" if dialog == Some(Dialog::Help) => Action::Open(None),

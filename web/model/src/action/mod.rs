@@ -151,7 +151,7 @@ pub enum Action {
     FreezeSelected,
     Language(Lang),
     /// Only the picture, or everything.
-    StageMode,
+    Classroom,
     /// Show all tools beside a lesson, or only the lesson.
     Tools,
     View(ViewAction),

@@ -115,7 +115,7 @@ impl Editor {
                 return state.reduce(action);
             }
             // These would put another run or page in the place of the draft.
-            (Action::Route(_) | Action::Scenario(_) | Action::Leave | Action::Search(..) | Action::StageMode, _) => {}
+            (Action::Route(_) | Action::Scenario(_) | Action::Leave | Action::Search(..) | Action::Classroom, _) => {}
             (action, Screen::Preview) => return state.reduce(action),
             (Action::Reset, Screen::Writing) => self.select(None, state),
             (Action::Time(TimeAction::Undo), Screen::Writing) => self.undo(state),

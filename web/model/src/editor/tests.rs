@@ -127,7 +127,7 @@ fn students_see_each_caption_with_the_picture_that_the_teacher_saw() {
         for index in 0..3 {
             student.finish_passage();
             tab.edit(Edit::Select(Some(index)));
-            assert_eq!(student.view.digest(), tab.state.view.digest(), "{name}, {index}");
+            assert_eq!(student.view().digest(), tab.state.view().digest(), "{name}, {index}");
             assert_eq!(student.passage().unwrap().note().unwrap().zh, "看 <b>");
             assert_eq!(student.view_options.view, View::Logs);
         }
@@ -234,11 +234,11 @@ fn a_draft_keeps_its_deployment_and_timed_faults() {
     tab.passage(30);
     assert_eq!(Tab::open(&memory).draft(), tab.draft());
 
-    let seen = tab.state.view.digest();
+    let seen = tab.state.view().digest();
     tab.edit(Edit::Preview);
     for is_paused in [true, false] {
         assert!(tab.state.finish_passage());
-        assert_eq!(tab.state.view.servers[0].paused, is_paused);
+        assert_eq!(tab.state.view().servers[0].paused, is_paused);
     }
-    assert_eq!(tab.state.view.digest(), seen);
+    assert_eq!(tab.state.view().digest(), seen);
 }

@@ -68,9 +68,9 @@ impl FrameBudget {
     }
 
     /// Whether to draw the panels now, at `at` milliseconds: something changed and the last drawing is long enough ago.
-    pub fn draw(&mut self, at: f64, changed: bool, haste: FrameRate) -> bool {
+    pub fn draw(&mut self, at: f64, changed: bool, rate: FrameRate) -> bool {
         self.due |= changed;
-        let wait = haste.wait().max((self.cost * DRAW_SHARE).min(DRAW_LATEST));
+        let wait = rate.wait().max((self.cost * DRAW_SHARE).min(DRAW_LATEST));
         let draw = self.due && at - self.drawn >= wait;
         if draw {
             self.drawn = at;

@@ -157,7 +157,11 @@ mod tests {
             let run = state.run();
             let short = short(&run).unwrap().to_string();
             let again = open(&short);
-            assert_eq!((again.digest, again.timeline().moment()), (state.digest, run.moment), "{hash} and {short}");
+            assert_eq!(
+                (again.playback.digest, again.timeline().moment()),
+                (state.playback.digest, run.moment),
+                "{hash} and {short}"
+            );
             assert_eq!(again.timeline().driver().current_step(), state.timeline().driver().current_step());
             assert!(short.len() < 60, "{short}");
         }

@@ -23,7 +23,7 @@ fn captions_of(state: &State, t: &Texts) -> Vec<String> {
         .scene()
         .events
         .iter()
-        .map(|entry| captions::caption(t, &entry.what, state.view.servers[0].quorum).unwrap());
+        .map(|entry| captions::caption(t, &entry.what, state.view().servers[0].quorum).unwrap());
     events.chain([captions::before_all(t)]).flat_map(|caption| [caption.text, caption.why]).collect()
 }
 

@@ -1,120 +1,111 @@
-//! Typed commands: operations and recipes of clients, reconfigurations, partitions. A new client is connected first.
+//! Turns what was typed or pressed into commands and setups. A new client is connected first.
 
 use crate::forms::groups::{self, GroupsError};
-use crate::history::importance::importance;
-use crate::state::{State, error_texts};
-use crate::texts::Key;
+use crate::settings::{OBSERVERS, SERVERS};
+use crate::state::notice::Notice;
+use crate::state::playback::Playback;
+use crate::texts::{Key, Texts};
 use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
-use zebu_core::sim::CommandError;
+use zebu_core::scenario::Setup;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::trace::TraceRecord;
+use zebu_core::sim::{CommandError, PublishedBug, WorldSpec};
+use zebu_core::typed::view::{DisplayState, WorldView};
 
-impl State {
-    pub(super) fn ask(&mut self, client: ClientId, via: Option<ServerId>, line: String) {
-        // A mistyped line must not create a new client.
-        if let Err(e) = zebu_core::client::command_line::parse(&line) {
-            self.refuse(&CommandError::Line(e));
-            return;
-        }
-        let known = |state: &State| state.view.clients.iter().any(|c| c.id == client);
-        if !known(self) {
-            self.look();
-        }
-        if !known(self) {
-            let serving = self.view.servers.iter().find(|s| s.serving).map(|s| s.id);
-            let server = via.or(serving).unwrap_or(self.selected);
-            if self.command(Command::Connect { client, server }) {
-                self.command(Command::Ask { client, line, via: None });
-            }
-        } else {
-            self.command(Command::Ask { client, line, via });
-        }
+/// The commands for a request of a client.
+pub(super) fn ask(
+    view: &WorldView,
+    selected: ServerId,
+    client: ClientId,
+    via: Option<ServerId>,
+    line: String,
+) -> Vec<Command> {
+    if has_client(view, client) {
+        return vec![Command::Ask { client, line, via }];
     }
 
-    pub(super) fn run_recipe(&mut self, client: ClientId, line: String) {
-        // A mistyped recipe must not create a new client.
-        if let Err(e) = line.parse::<zebu_core::recipe::Spec>() {
-            self.refuse(&CommandError::Recipe(e));
-            return;
-        }
-        let known = self.view.clients.iter().any(|c| c.id == client);
-        let server = self.view.servers.iter().find(|s| s.serving).map_or(self.selected, |s| s.id);
-        if known || self.command(Command::Connect { client, server }) {
-            self.command(Command::RunRecipe { client, line });
-        }
+    let server = via.unwrap_or_else(|| server_for_client(view, selected));
+    vec![Command::Connect { client, server }, Command::Ask { client, line, via: None }]
+}
+
+pub(super) fn run_recipe(
+    view: &WorldView,
+    selected: ServerId,
+    client: ClientId,
+    line: String,
+) -> Result<Vec<Command>, Notice> {
+    // A mistyped recipe must not create a new client.
+    line.parse::<zebu_core::recipe::Spec>().map_err(CommandError::Recipe)?;
+    Ok(connected(view, selected, client, Command::RunRecipe { client, line }))
+}
+
+/// The request goes through the first usable client, or else through a new one.
+pub(super) fn change_members(
+    playback: &Playback,
+    selected: ServerId,
+    join: Vec<(ServerId, MemberKind)>,
+    leave: Vec<ServerId>,
+) -> Result<Vec<Command>, Notice> {
+    if join.is_empty() && leave.is_empty() {
+        return Err(Notice::new(Key::MembersSame));
     }
 
-    /// The request goes through the first usable client, or else through a new one.
-    pub(super) fn change_members(&mut self, join: Vec<(ServerId, MemberKind)>, leave: Vec<ServerId>) {
-        if join.is_empty() && leave.is_empty() {
-            self.notify(Key::MembersSame, Vec::new());
-            return;
-        }
-        let asks = self.view.clients.iter().find(|c| !c.ended && !c.paused && !c.cut).map(|c| c.id);
-        let client = asks.unwrap_or_else(|| self.free_client());
-        let server = self.view.servers.iter().find(|s| s.serving).map_or(self.selected, |s| s.id);
-        if asks.is_some() || self.command(Command::Connect { client, server }) {
-            self.command(Command::Reconfig { client, join, leave });
-        }
+    let usable = playback.view.clients.iter().find(|client| !client.ended && !client.paused && !client.cut);
+    let client = usable.map_or_else(|| playback.free_client(), |client| client.id);
+    Ok(connected(&playback.view, selected, client, Command::Reconfig { client, join, leave }))
+}
+
+/// Cuts the network into groups, as typed.
+pub(super) fn partition(playback: &Playback, text: &str) -> Result<Vec<Command>, Notice> {
+    match groups::parse(text, &playback.servers()) {
+        Ok(groups) => Ok(vec![Command::Partition { groups }]),
+        Err(GroupsError::NoServer(what)) => Err(Notice::new(Key::ErrorGroups).with("what", what)),
+        Err(GroupsError::Twice(id)) => Err(Notice::new(Key::ErrorGroupsTwice).with("id", id)),
+        Err(GroupsError::TooFew) => Err(Notice::new(Key::ErrorGroupsFew)),
+    }
+}
+
+pub(super) fn kill_or_restart(playback: &Playback, server: ServerId) -> Command {
+    let is_down = playback.server(server).is_none_or(|shown| shown.state == DisplayState::Down);
+    if is_down { Command::Restart { server } } else { Command::Kill { server } }
+}
+
+pub(super) fn pause_or_resume(playback: &Playback, server: ServerId) -> Command {
+    let is_paused = playback.server(server).is_some_and(|shown| shown.paused);
+    if is_paused { Command::Resume { server } } else { Command::Pause { server } }
+}
+
+/// The setup that the dialog asks for.
+pub(super) fn setup(spec: WorldSpec, bug: Option<PublishedBug>, texts: &Texts) -> Result<Setup, Notice> {
+    check_number(texts, Key::SetupServers, spec.servers, SERVERS)?;
+    check_number(texts, Key::SetupObservers, spec.observers, (0, OBSERVERS))?;
+    if spec.protocol.is_zookeeper() {
+        return Ok(Setup::new(spec).with_bug(bug));
     }
 
-    /// Cuts the network into groups, as typed.
-    pub(super) fn partition(&mut self, text: &str) {
-        match groups::parse(text, &self.servers()) {
-            Ok(groups) => {
-                self.command(Command::Partition { groups });
-            }
-            Err(GroupsError::NoServer(what)) => self.notify(Key::ErrorGroups, vec![("what", what)]),
-            Err(GroupsError::Twice(id)) => self.notify(Key::ErrorGroupsTwice, vec![("id", id.to_string())]),
-            Err(GroupsError::TooFew) => self.notify(Key::ErrorGroupsFew, Vec::new()),
-        }
-    }
+    // Only ZooKeeper has these.
+    Ok(Setup::new(WorldSpec { observers: 0, broken: None, reconfig: false, ..spec }).with_bug(None))
+}
 
-    pub(super) fn check_number(&mut self, what: Key, n: u32, (low, high): (u32, u32)) -> bool {
-        let fine = (low..=high).contains(&n);
-        if !fine {
-            let what = self.texts.t(what);
-            self.notify(Key::ErrorNumber, vec![("what", what), ("from", low.to_string()), ("to", high.to_string())]);
-        }
-        fine
+fn check_number(texts: &Texts, what: Key, number: u32, (low, high): (u32, u32)) -> Result<(), Notice> {
+    if (low..=high).contains(&number) {
+        return Ok(());
     }
+    Err(Notice::new(Key::ErrorNumber).with("what", texts.t(what)).with("from", low).with("to", high))
+}
 
-    pub(super) fn command(&mut self, command: Command) -> bool {
-        self.notice = None;
-        if self.live().is_some() {
-            self.command_real_servers(command);
-            return false;
-        }
-        if self.forbids(&command) {
-            return false;
-        }
-        match self.timeline.command(command) {
-            Ok(records) => {
-                self.intervened(&records);
-                true
-            }
-            Err(e) => {
-                self.refuse(&e);
-                false
-            }
-        }
+pub(super) fn has_client(view: &WorldView, id: ClientId) -> bool {
+    view.clients.iter().any(|client| client.id == id)
+}
+
+/// The command of a client, after the one that connects it if it is new.
+fn connected(view: &WorldView, selected: ServerId, client: ClientId, command: Command) -> Vec<Command> {
+    if has_client(view, client) {
+        return vec![command];
     }
+    vec![Command::Connect { client, server: server_for_client(view, selected) }, command]
+}
 
-    pub(super) fn intervened(&mut self, records: &[TraceRecord]) {
-        let now = self.timeline.moment();
-        self.change_attempt(|attempt| attempt.received_until = attempt.received_until.min(now));
-        let held = records.iter().map(|record| importance(&record.event).seconds()).fold(0.0, f64::max);
-        self.player.disturbed(&self.timeline, held);
-
-        self.commentary = None;
-        self.stale = true;
-        if !self.player.is_playing() {
-            self.refresh();
-        }
-    }
-
-    pub(super) fn refuse(&mut self, error: &CommandError) {
-        self.notify(error_texts::text_key(error.code()), vec![("what", error.to_string())]);
-    }
+fn server_for_client(view: &WorldView, selected: ServerId) -> ServerId {
+    view.servers.iter().find(|server| server.serving).map_or(selected, |server| server.id)
 }

@@ -9,17 +9,17 @@ use zebu_core::sim::initial_state::StateField;
 const ADDRESS: &str = "#/exam/zookeeper?servers=3&log1=1:2+2:1&log2=1:2&log3=1:3&stopped=1&answer";
 
 fn logs(state: &State) -> Vec<usize> {
-    state.view.servers.iter().map(|server| server.log.len()).collect()
+    state.view().servers.iter().map(|server| server.log.len()).collect()
 }
 
 #[test]
 fn the_address_keeps_what_was_typed_even_if_it_is_wrong() {
     let mut state = State::at(ADDRESS);
-    assert_eq!((state.dialog, state.address().as_str()), (Some(Dialog::Exam), ADDRESS));
+    assert_eq!((state.dialog, state.location().address().as_str()), (Some(Dialog::Exam), ADDRESS));
 
     state.act(Action::Exam(Change::Type(ServerId(2), Field::Disk(StateField::Log), "1+1 & <纪元> 100%#?".into())));
     assert!(state.navigation.exam.read().is_err());
-    assert_eq!(State::at(&state.address()).navigation.exam, state.navigation.exam);
+    assert_eq!(State::at(&state.location().address()).navigation.exam, state.navigation.exam);
 }
 
 #[test]
@@ -29,7 +29,7 @@ fn a_damaged_link_opens_with_all_that_can_be_read() {
     assert!(form.read().is_err());
 
     for end in 0..ADDRESS.len() {
-        assert!(State::at(&ADDRESS[..end]).address().starts_with('#'));
+        assert!(State::at(&ADDRESS[..end]).location().address().starts_with('#'));
     }
 }
 
@@ -41,9 +41,9 @@ fn free_mode_and_its_link_begin_with_the_disks() {
 
     state.act(Action::Time(TimeAction::Skip(2)));
     state.act(Action::Pause);
-    let reopened = State::at(&state.address());
+    let reopened = State::at(&state.location().address());
     assert_eq!((logs(&reopened), reopened.notice_text()), (vec![3, 2, 2], String::new()));
-    assert_eq!(reopened.leader().unwrap().id, ServerId(2));
+    assert_eq!(reopened.playback.leader().unwrap().id, ServerId(2));
 }
 
 #[test]
@@ -52,5 +52,5 @@ fn its_lesson_keeps_the_disks_in_a_link() {
     let answer = state.navigation.exam.read().unwrap().answer();
     state.act(Action::OpenFile(answer.lesson(&answer.outcomes[0])));
 
-    assert_eq!((logs(&state), logs(&State::at(&state.address()))), (vec![3, 2, 3], vec![3, 2, 3]));
+    assert_eq!((logs(&state), logs(&State::at(&state.location().address()))), (vec![3, 2, 3], vec![3, 2, 3]));
 }

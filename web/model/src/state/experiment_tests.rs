@@ -36,28 +36,28 @@ fn own_experiment() -> ExperimentSpec {
 #[test]
 fn an_experiment_opens_before_its_fault_and_is_the_run_of_the_report() {
     let mut state = State::at(OUTAGE);
-    assert_eq!((state.view.at.millis(), &state.notice), (2000, &None));
-    assert!(state.address().starts_with(OUTAGE));
-    assert_eq!(state.words().text, "In 1.0 s: Site A is cut off.");
+    assert_eq!((state.view().at.millis(), &state.notice), (2000, &None));
+    assert!(state.location().address().starts_with(OUTAGE));
+    assert_eq!(state.narrator().caption().text, "In 1.0 s: Site A is cut off.");
 
     let experiment = experiment::parse(OUTAGE).unwrap();
     let mut world = experiment.world().unwrap();
     world.run_until(experiment.end());
     state.act(Action::Seek(u64::MAX));
-    let shown = state.timeline.world().simulation().unwrap();
+    let shown = state.timeline().world().simulation().unwrap();
     assert_eq!(shown.measurements().unwrap().samples(), world.measurements().unwrap().samples());
 
-    let history = state.timeline.history();
-    let sizes = (history.entries().len(), history.highlights().count(), state.run_bytes());
+    let history = state.timeline().history();
+    let sizes = (history.entries().len(), history.highlights().count(), state.playback.run_bytes());
     assert!(sizes.0 < 300 && sizes.1 < 30 && sizes.2 < 30_000_000, "{sizes:?}");
 
     state.act(Action::Reset);
     let mut captions = Vec::new();
     for _ in 0..400 {
         state.reduce(Action::Frame(0.1, 600));
-        captions.push(state.words());
+        captions.push(state.narrator().caption());
     }
-    assert!(state.timeline.world().now().millis() > 33_000, "40 s of playback show the whole outage");
+    assert!(state.timeline().world().now().millis() > 33_000, "40 s of playback show the whole outage");
     assert!(
         captions.iter().any(|caption| caption.text.starts_with("No writes") && caption.why == "Site A is cut off.")
     );
@@ -71,25 +71,28 @@ fn links_saved_runs_and_recordings_keep_deployments_and_faults() {
             state.act(action);
         }
         skip(&mut state, 2);
-        assert!(state.view.servers[1].paused);
+        assert!(state.view().servers[1].paused);
 
         state.act(Action::StepBack);
         state.act(Action::Fault(FaultChange::EndFault(0)));
         skip(&mut state, 1);
-        assert!(!state.view.servers[1].paused && state.timeline.branches().len() == 2);
+        assert!(!state.view().servers[1].paused && state.timeline().branches().len() == 2);
 
         let saved = TimeAction::Import(export::json(&state.run(), &state.records()));
-        for action in [Action::Route(state.address()), Action::Time(saved), Action::OpenFile(state.recorded().unwrap())]
-        {
+        for action in [
+            Action::Route(state.location().address()),
+            Action::Time(saved),
+            Action::OpenFile(state.recorded().unwrap()),
+        ] {
             let mut other = State::new(Lang::Zh);
             other.act(action);
             other.act(Action::RunToEnd);
-            assert_eq!((other.digest, &other.notice), (state.digest, &None), "{hash}");
-            assert_eq!(State::at(&other.address()).digest, state.digest, "{hash}");
+            assert_eq!((other.playback.digest, &other.notice), (state.playback.digest, &None), "{hash}");
+            assert_eq!(State::at(&other.location().address()).playback.digest, state.playback.digest, "{hash}");
         }
 
         state.act(Action::Time(TimeAction::Undo));
-        assert_eq!((state.timed_faults().len(), state.timeline.diverged()), (1, None));
+        assert_eq!((state.playback.timed_faults().len(), state.timeline().diverged()), (1, None));
     }
 }
 

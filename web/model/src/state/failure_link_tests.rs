@@ -26,7 +26,7 @@ fn link(run: &Value) -> Action {
 }
 
 fn violations(state: &State) -> Vec<(&str, &str)> {
-    state.view.checks.iter().filter_map(|check| Some((check.name.as_str(), check.broken.as_deref()?))).collect()
+    state.view().checks.iter().filter_map(|check| Some((check.name.as_str(), check.broken.as_deref()?))).collect()
 }
 
 #[test]
@@ -46,7 +46,7 @@ fn a_planted_bug_opens_one_step_before_its_violation_in_every_mode() {
         let failure = FailurePoint::of_seed(&sweep, seed, &mut 0).unwrap();
         let mut state = open(link(&SavedRun::before(&failure, Script::Free).to_json()));
         let shared = open(Action::Route(format!("#/r/{}", state.run().to_link())));
-        assert_eq!(shared.digest, state.digest);
+        assert_eq!(shared.playback.digest, state.playback.digest);
         state.reduce(Action::Step);
         assert!(violations(&state).contains(&(rule.name(), &why)), "{sweep:?}, seed {seed}");
         state.reduce(Action::StepBack);

@@ -1,11 +1,15 @@
 //! What a lesson says at this moment, in the reader's language.
 
+use crate::action::view_options::ViewOptions;
 use crate::course::exercise::Exercise;
 use crate::history::driver::ScenarioOutcome;
 use crate::history::playback::pace::seconds_of_lesson;
+use crate::state::following::Following;
+use crate::state::navigation::Onward;
+use crate::state::playback::Playback;
 use crate::state::question::{Answer, Challenge, Question, current_answer, current_challenge, current_question};
-use crate::state::{Onward, State};
-use crate::texts::Key;
+use crate::state::reading::Reading;
+use crate::texts::{Key, Texts};
 use zebu_core::id::ServerId;
 use zebu_core::typed::view::{DisplayState, ServerView};
 
@@ -46,73 +50,81 @@ pub struct ScenarioText {
     pub challenge: Option<Challenge>,
 }
 
-/// The scenario's words at this moment.
-pub fn scenario(state: &State) -> Option<ScenarioText> {
-    let scenario = state.scenario()?;
-    let t = &state.texts;
-    let passage = state.passage()?;
-    let begins = passage.next.is_some() && passage.seen.is_none();
+/// What the lesson says at this moment. `goes_on` tells whether it will continue by itself.
+pub(super) fn of_lesson(
+    reading: Reading<'_>,
+    following: &Following,
+    options: &ViewOptions,
+    t: &Texts,
+    onward: Option<Onward>,
+    goes_on: bool,
+) -> ScenarioText {
+    let Reading { lesson, playback, .. } = reading;
+    let scenario = lesson.run();
+    let passage = reading.passage();
+    let begins = passage.is_start();
     let note = match passage.note() {
         Some(note) => t.own(note),
         None if begins && scenario.about().en.is_empty() => t.own(scenario.title()),
         None if begins => t.own(scenario.about()),
         None => String::new(),
     };
-    let outcome = state.timeline().driver().outcome().filter(|_| !state.player().is_ending());
-    let is_interrupted = state.is_interrupted();
+
+    let outcome = if playback.player.is_ending() { None } else { playback.timeline.driver().outcome() };
+    let is_interrupted = reading.is_interrupted();
     let is_met = matches!(outcome, Some(ScenarioOutcome::Met { .. }));
     let failure = match outcome {
         Some(ScenarioOutcome::Failed { why }) if !is_interrupted => Some(why.clone()),
         _ => None,
     };
-    let question = current_question(state);
+
+    let question = current_question(reading, options, t);
     let hint = match question {
         Some(_) => Some(Key::LessonHintAnswer),
-        None if begins && state.pause_to_read().is_some() => Some(Key::LessonHintSoon),
+        None if begins && goes_on => Some(Key::LessonHintSoon),
         None => begins.then_some(Key::LessonHintNext),
     };
     let textbook = passage.seen.and_then(|(_, step)| step.textbook.as_ref());
     let share_left = (passage.count + 1 - passage.number.max(1)) as f64 / passage.count.max(1) as f64;
     let minutes_left = (seconds_of_lesson(scenario) * share_left / 60.0).round() as usize;
 
-    Some(ScenarioText {
+    ScenarioText {
         title: t.own(scenario.title()),
         note,
         place: (passage.number, passage.count),
         more: outcome.is_none() || is_interrupted,
-        next_exercise: state.next_exercise().filter(|_| is_met && !is_interrupted),
-        is_exercise: state.exercise().is_some(),
-        score: state.score(),
-        next_lesson: state.onward().filter(|_| is_met),
+        next_exercise: if is_met && !is_interrupted { lesson.next_exercise() } else { None },
+        is_exercise: lesson.exercise().is_some(),
+        score: following.score(),
+        next_lesson: if is_met { onward } else { None },
         // A challenge only begins where its steps end.
         is_finished: is_met && !is_interrupted && scenario.challenge().is_none(),
         minutes_left: if outcome.is_some() || is_interrupted { 0 } else { minutes_left },
         has_steps: outcome.is_none(),
         failure,
-        interruption: (is_interrupted && !state.shows_harm()).then(|| situation(state)),
+        interruption: (is_interrupted && !following.shows_harm()).then(|| situation(playback, t)),
         question,
-        answer: current_answer(state),
+        answer: current_answer(reading, options, t),
         hint: hint.map(|key| t.t(key)),
         begins,
         textbook: textbook.map(|b| (t.own(&b.says), t.own(&b.does))),
-        prepares_puzzle: state.timeline().driver().referee().is_some() && !is_interrupted,
-        challenge: current_challenge(state),
-    })
+        prepares_puzzle: playback.timeline.driver().referee().is_some() && !is_interrupted,
+        challenge: current_challenge(reading, options, t),
+    }
 }
 
 /// Who leads and who is stopped. Empty during playback, where it could change before it has been read.
-pub fn situation(state: &State) -> String {
-    if state.player().is_playing() {
+fn situation(playback: &Playback, t: &Texts) -> String {
+    if playback.player.is_playing() {
         return String::new();
     }
 
-    let t = &state.texts;
     let servers = |holds: fn(&ServerView) -> bool| -> Vec<ServerId> {
-        state.view.servers.iter().filter(|server| holds(server)).map(|server| server.id).collect()
+        playback.view.servers.iter().filter(|server| holds(server)).map(|server| server.id).collect()
     };
     let mut sentences = Vec::new();
     // The prologue begins before anybody knows what a leader is.
-    if state.spec().protocol.is_zookeeper() && !t.is_about_seat {
+    if playback.setup.spec().protocol.is_zookeeper() && !t.is_about_seat {
         let leaders = servers(|server| server.state == DisplayState::Leading);
         let key = match leaders.len() {
             0 => Key::InterruptionNoLeader,

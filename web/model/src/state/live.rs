@@ -1,6 +1,5 @@
-//! The live mode: following real servers, going back in their time, and asking "what if".
+//! The live mode: the connection to real servers, and their steps.
 
-use crate::action::{LiveAction, Panel, TimeAction, View};
 use crate::history::driver::Driver;
 use crate::history::event_index::Entry;
 use crate::history::timeline::Timeline;
@@ -8,7 +7,9 @@ use crate::live::capture::Capture;
 use crate::live::knowledge;
 use crate::live::lookups::{self, Lookups};
 use crate::live::world::CapturedWorld;
-use crate::state::{Mode, State};
+use crate::state::effect::Effect;
+use crate::state::notice::Notice;
+use crate::state::playback::Playback;
 use crate::texts::{Key, Texts};
 use bytes::Bytes;
 use std::cell::RefCell;
@@ -16,11 +17,9 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::scenario::Setup;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::deployment::{DeployedServer, Deployment, Preset};
 use zebu_core::sim::origin::{Assumption, Moment, MomentError};
-use zebu_core::sim::{World, WorldSpec};
 use zebu_core::stream::{ExtendedStep, Mirror, Source};
 use zebu_core::time::Instant;
 use zebu_core::typed::trace::TraceEvent;
@@ -31,6 +30,9 @@ const CATCH_UP: usize = 2000;
 
 /// Causes that are this close belong to the same change.
 const SAME_CHANGE: Duration = Duration::from_millis(1500);
+
+/// A recording that exceeds the loaded steps by less than this counts as loaded.
+const CLEARLY_MORE_MS: i64 = 1000;
 
 /// The state of the connection to `zebu lab` or `zebu demo`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -71,10 +73,39 @@ pub struct Live {
     /// The user has opened a file in place of what the page came with.
     pub is_opened_file: bool,
     /// The collector has dropped the steps that would come next.
-    is_outdated: bool,
+    pub(super) is_outdated: bool,
+}
+
+/// What a response of `zebu` has turned out to be.
+pub(super) enum Received {
+    /// Its steps are not wanted.
+    Ignored {
+        is_reconnected: bool,
+    },
+    /// It is no stream of steps.
+    Unreadable,
+    Steps(Box<NewSteps>),
+}
+
+pub(super) struct NewSteps {
+    /// They are the first from servers that are running.
+    pub(super) begin_watching: bool,
+    pub(super) has_connection_changed: bool,
+    /// They take the place of the earlier steps.
+    pub(super) replace_all: bool,
+    /// The state in data directories, if that is what came. It can only be simulated.
+    pub(super) disks: Option<Result<Moment, MomentError>>,
 }
 
 impl Live {
+    /// The steps of a file that the user has opened.
+    pub(super) fn of_file(bytes: &Bytes) -> Result<Live, Notice> {
+        let mut live = Live { connection: Connection::Complete, is_opened_file: true, ..Live::default() };
+        live.capture.borrow_mut().read(bytes).map_err(|_| Notice::new(Key::LiveFileWrong))?;
+        live.take_incidents_of_file();
+        Ok(live)
+    }
+
     pub fn has_controls(&self) -> bool {
         self.connection == Connection::Open && self.capture.borrow().header.source == Source::Demo
     }
@@ -105,18 +136,15 @@ impl Live {
         let time = |step: Option<&ExtendedStep>| {
             capture.header.began_ms.saturating_add_unsigned(step.map_or(0, |step| step.at.millis()))
         };
-        time(capture.steps.first())..if self.is_complete() {
-            time(capture.steps.last()).saturating_add(1)
-        } else {
-            i64::MAX
-        }
+        let end = if self.is_complete() { time(capture.steps.last()).saturating_add(1) } else { i64::MAX };
+        time(capture.steps.first())..end
     }
 
     /// Whether the recordings have clearly more than the steps here.
     pub fn is_part(&self) -> bool {
         let (Some(Ok(chronicle)), kept) = (&self.lookups.incidents, self.kept_ms()) else { return false };
         let has_more = |witness: &Witness| {
-            kept.start.saturating_sub(witness.from_ms).max(witness.to_ms.saturating_sub(kept.end)) > 1000
+            kept.start.saturating_sub(witness.from_ms).max(witness.to_ms.saturating_sub(kept.end)) > CLEARLY_MORE_MS
         };
         chronicle.is_seekable && chronicle.witnesses.iter().any(has_more)
     }
@@ -152,365 +180,195 @@ impl Live {
             | Connection::Lost(_) => Some(capture.header.next),
         }
     }
-}
 
-/// A simulation that has started from the state of real servers.
-pub struct WhatIf {
-    /// What isn't known about the real servers.
-    pub assumptions: Vec<Assumption>,
-    /// The live mode and its moment, to return to.
-    pub before: Option<Box<(Live, Timeline)>>,
-}
-
-impl State {
-    /// What the real servers had reported at this moment.
-    #[inline(always)]
-    pub fn mirror(&self) -> Option<&Mirror> {
-        self.live()?;
-        self.timeline.driver().mirror()
-    }
-
-    /// Whether the run has events to step through. Real servers that are only sampled have none.
-    pub fn has_events(&self) -> bool {
-        self.mirror().is_none_or(knowledge::has_stream)
-    }
-
-    /// Whether the player is of use. The present of real servers needs it only beside a picture of their events.
-    pub fn has_player(&self) -> bool {
-        let is_now = self.live().is_some_and(Live::is_now);
-        !is_now || (self.has_events() && !self.view_options.view.is_for_operators())
-    }
-
-    /// Changes the live mode. Returns whether the page has to be drawn at once.
-    pub(super) fn reduce_live(&mut self, action: LiveAction) -> bool {
-        match action {
-            LiveAction::Open => {
-                let before = if let Mode::WhatIf(what_if) = &mut self.mode { what_if.before.take() } else { None };
-                match before {
-                    Some(before) => self.enter(before.0, Some(before.1)),
-                    None => self.enter(Live::default(), None),
-                }
-            }
-            LiveAction::Received(bytes) => return self.receive(&bytes.into()),
-            LiveAction::Coming => return self.fail_request(Connection::Coming, Connection::Coming),
-            LiveAction::Unanswered => return self.fail_request(Connection::Offline, Connection::Lost(String::new())),
-            LiveAction::Overdue => return self.fail_request(Connection::Overdue, Connection::Lost(String::new())),
-            LiveAction::Failed(why) => {
-                let at_first = if why.is_empty() { Connection::Unavailable } else { Connection::Lost(why.clone()) };
-                return self.fail_request(at_first, Connection::Lost(why));
-            }
-            LiveAction::Refused(what) => self.notify(Key::LiveRefused, vec![("what", what)]),
-            LiveAction::OpenFile(bytes) => {
-                let mut live = Live { connection: Connection::Complete, is_opened_file: true, ..Live::default() };
-                let result = live.capture.borrow_mut().read(&bytes.into());
-                live.take_incidents_of_file();
-                match result {
-                    Ok(_) => self.enter(live, None),
-                    Err(_) => self.notify(Key::LiveFileWrong, Vec::new()),
-                }
-            }
-            LiveAction::Answered(topic, response) => return self.take_answer(topic, response),
-            LiveAction::ShowZnode(path) => self.show_znode(path),
-            LiveAction::ShowTime(at_ms) => self.show_time(at_ms),
-            LiveAction::Follow => self.follow(),
-            LiveAction::Probe => self.mode.live_mut().into_iter().for_each(|live| live.lookups.is_probing = true),
-            LiveAction::Replay => {
-                if self.view_options.view.is_page() {
-                    self.view_options.view = View::Servers;
-                }
-                self.pause();
-                self.seek(self.last_change().unwrap_or(1));
-                self.play();
-            }
-            LiveAction::WhatIf => {
-                if let Some(moment) = self.mirror().map(Mirror::moment) {
-                    self.simulate(moment);
-                }
-            }
-            LiveAction::Explore => self.explore_real_servers(),
-            LiveAction::Restart => {
-                if let Some(driver) = self.timeline.peek(0) {
-                    self.show(Timeline::new(driver));
-                    self.play();
-                }
-            }
-        }
-        self.look();
-        true
+    /// A run over the steps, at its beginning.
+    pub(super) fn timeline(&self) -> Timeline {
+        Timeline::new(Driver::real(Box::new(CapturedWorld::new(self.capture.clone()))))
     }
 
     /// Notes that a request has brought no steps. What that means depends on whether a `zebu` has answered before.
-    fn fail_request(&mut self, at_first: Connection, later: Connection) -> bool {
-        let Some(live) = self.mode.live_mut().filter(|live| live.wanted().is_some()) else { return false };
-        let is_first = matches!(live.connection, Connection::Opening | Connection::Overdue | Connection::Offline);
-        live.connection = if is_first { at_first } else { later };
+    /// Returns whether steps were wanted.
+    pub(super) fn fail_request(&mut self, at_first: Connection, later: Connection) -> bool {
+        if self.wanted().is_none() {
+            return false;
+        }
 
-        self.look();
+        let is_first = matches!(self.connection, Connection::Opening | Connection::Overdue | Connection::Offline);
+        self.connection = if is_first { at_first } else { later };
         true
     }
 
-    fn enter(&mut self, live: Live, timeline: Option<Timeline>) {
-        self.begin(Setup::default(), None);
-        self.texts = Texts::about_real_servers(self.texts.lang);
-        let follows = timeline.is_none() || live.follows;
-        self.pause();
-        self.show(timeline.unwrap_or_else(|| timeline_of(&live)));
-        if live.is_now() {
-            self.view_options.view = View::Health;
+    /// Takes a response, while the picture shows `moment`.
+    pub(super) fn receive(&mut self, bytes: &Bytes, moment: u64) -> Received {
+        if self.wanted().is_none() {
+            return Received::Ignored { is_reconnected: false };
         }
-        self.mode = Mode::Live(Box::new(live));
-        if follows {
-            self.follow();
-        }
-    }
 
-    fn show(&mut self, timeline: Timeline) {
-        self.timeline = timeline;
-        self.forget_time();
-        self.seek(self.timeline.moment());
-    }
-
-    fn receive(&mut self, bytes: &Bytes) -> bool {
-        let Some(live) = self.mode.live_mut().filter(|live| live.wanted().is_some()) else { return false };
-        live.is_outdated = !live.follows && self.timeline.moment() > 0 && !Capture::continues(bytes);
-        if live.is_outdated {
+        self.is_outdated = !self.follows && moment > 0 && !Capture::continues(bytes);
+        if self.is_outdated {
             // The replay keeps its steps, but `zebu` answers again.
-            return std::mem::replace(&mut live.connection, Connection::Open) != Connection::Open;
+            return Received::Ignored { is_reconnected: self.set_connection(Connection::Open) };
         }
 
-        let is_first = match live.connection {
+        let is_first = match self.connection {
             Connection::Opening | Connection::Overdue | Connection::Offline => true,
             // While the demo takes over from its build, a request may fail.
-            Connection::Coming | Connection::Lost(_) => live.capture.borrow().header.next == 0,
+            Connection::Coming | Connection::Lost(_) => self.capture.borrow().header.next == 0,
             Connection::Open | Connection::Unavailable | Connection::Complete => false,
         };
-        let result = live.capture.borrow_mut().read(bytes);
-        let Ok(is_replaced) = result else {
-            live.connection = Connection::Unavailable;
-            // `zebu lab FILE` also serves saved runs.
-            if let Some(json) = str::from_utf8(bytes).ok().filter(|text| text.trim_start().starts_with('{')) {
-                self.time(TimeAction::Import(json.into()));
-            }
-            return true;
+        let result = self.capture.borrow_mut().read(bytes);
+        let Ok(replace_all) = result else {
+            self.connection = Connection::Unavailable;
+            return Received::Unreadable;
         };
-        live.take_incidents_of_file();
-        let is_complete = live.capture.borrow().header.source == Source::Files;
+        self.take_incidents_of_file();
+
+        let is_complete = self.capture.borrow().header.source == Source::Files;
         let connection = if is_complete { Connection::Complete } else { Connection::Open };
-        if is_first && !is_complete {
-            self.view_options.view = View::Health;
-        }
-        let has_changed = std::mem::replace(&mut live.connection, connection) != live.connection;
-        let origin = live.capture.borrow_mut().origin.take();
-        if let Some((origin, settings)) = origin {
-            self.simulate(Moment::of_disks(origin, &settings));
-        } else if is_replaced {
-            // The old picture stays until the new steps are played.
-            self.timeline = timeline_of(live);
-            self.forget_time();
-            self.follow();
-            self.stale = false;
-        }
-        has_changed || self.view.servers.is_empty()
+        let origin = self.capture.borrow_mut().origin.take();
+        Received::Steps(Box::new(NewSteps {
+            begin_watching: is_first && !is_complete,
+            has_connection_changed: self.set_connection(connection),
+            replace_all,
+            disks: origin.map(|(origin, settings)| Moment::of_disks(origin, &settings)),
+        }))
     }
 
-    pub(super) fn follow(&mut self) {
-        let Some(live) = self.mode.live_mut() else { return };
-        live.follows = true;
-        self.timeline.seek(self.timeline.frontier());
-        self.play();
+    /// Returns whether that is a change.
+    fn set_connection(&mut self, connection: Connection) -> bool {
+        let has_changed = self.connection != connection;
+        self.connection = connection;
+        has_changed
     }
 
-    /// Plays the steps that have arrived. Returns whether the picture has changed.
-    pub(super) fn catch_up(&mut self) -> bool {
-        let played = (0..CATCH_UP).take_while(|_| self.timeline.step().is_some()).count();
-        let Some(live) = self.live().filter(|_| self.timeline.world().next_event_time().is_none()) else {
-            return false;
+    /// Keeps up with the newest step from now on.
+    pub(super) fn follow(&mut self, playback: &mut Playback) {
+        self.follows = true;
+        playback.timeline.seek(playback.timeline.frontier());
+        playback.play();
+    }
+
+    /// Plays the steps that have arrived. `None` if the picture stays as it is.
+    pub(super) fn catch_up(&self, timeline: &mut Timeline) -> Option<Vec<Effect>> {
+        let played = (0..CATCH_UP).take_while(|_| timeline.step().is_some()).count();
+        if timeline.world().next_event_time().is_some() {
+            return None;
+        }
+
+        if self.is_complete() {
+            return Some(vec![Effect::Pause, Effect::Seek(self.opening_moment(timeline))]);
+        }
+        if played > 0 { Some(Vec::new()) } else { None }
+    }
+
+    /// Where a file opens: at the time that it names, or else before its last change.
+    fn opening_moment(&self, timeline: &Timeline) -> u64 {
+        let capture = self.capture.borrow();
+        if let Some(at) = capture.header.open_at {
+            return capture.moment_at(at);
+        }
+
+        let last = capture.last_full_moment();
+        last_change(timeline).map_or(last, |change| change.max(capture.first_full_moment()).min(last))
+    }
+
+    /// The moment for a time of the wall clock. `None` if that part of the recording is to be loaded first.
+    pub(super) fn find_time(&mut self, at_ms: i64) -> Option<u64> {
+        let capture = self.capture.borrow();
+        let at =
+            u64::try_from(at_ms.saturating_sub(capture.header.began_ms)).map(|ms| Instant(ms.saturating_mul(1000)));
+        let is_kept = |at: &Instant| {
+            capture.steps.first().is_some_and(|first| first.at <= *at)
+                && capture.steps.last().is_some_and(|last| *at <= last.at)
         };
-        if live.connection == Connection::Complete {
-            let capture = live.capture.borrow();
-            let wanted = capture.header.open_at.map(|at| capture.moment_at(at));
-            let (first, last) = (capture.first_full_moment(), capture.last_full_moment());
-            drop(capture);
-            self.pause();
-            self.seek(wanted.unwrap_or(self.last_change().map_or(last, |change| change.max(first).min(last))));
-        } else if played == 0 {
-            return false;
-        }
-        self.player.jumped(&self.timeline);
-        self.stale = true;
-        true
-    }
+        let moment = at.ok().filter(is_kept).map(|at| capture.moment_at(at));
+        let nearest = if at.is_ok() { u64::MAX } else { 0 };
+        drop(capture);
 
-    /// The moment before the last fault, election or request that made the servers do something.
-    fn last_change(&self) -> Option<u64> {
-        let is_cause = |entry: &&Entry| {
-            matches!(
-                *entry.what,
-                TraceEvent::Started { .. }
-                    | TraceEvent::Stopped { .. }
-                    | TraceEvent::Paused { .. }
-                    | TraceEvent::Resumed { .. }
-                    | TraceEvent::Command { .. }
-                    | TraceEvent::Asked { .. }
-                    | TraceEvent::Note { what: ProtocolEvent::ElectionStarted { .. }, .. }
-            )
-        };
-        let entries = self.timeline.history().entries().iter().rev();
-        let mut causes = entries.skip_while(|entry| !matches!(*entry.what, TraceEvent::Note { .. })).filter(is_cause);
-        let is_write =
-            |entry: &&Entry| matches!(*entry.what, TraceEvent::Note { what: ProtocolEvent::Proposed { .. }, .. });
-        let last = causes.next().or_else(|| self.timeline.history().entries().iter().rfind(is_write))?;
-        let first = causes.take_while(|entry| last.at.since(entry.at) < SAME_CHANGE).last().unwrap_or(last);
-        Some(first.event.saturating_sub(1).max(1))
+        if moment.is_none() && matches!(&self.lookups.incidents, Some(Ok(chronicle)) if chronicle.is_seekable) {
+            self.to_load = Some(at_ms);
+            return None;
+        }
+        Some(moment.unwrap_or(nearest))
     }
 
     /// Passes a command on to the real servers.
-    pub(super) fn command_real_servers(&mut self, command: Command) {
-        match self.mode.live_mut() {
-            Some(live) if live.has_controls() && live.follows => live.commands.push(command),
-            Some(live) if live.has_controls() => self.notify(Key::LivePast, Vec::new()),
-            _ => self.notify(Key::LiveOnlyWatch, Vec::new()),
+    pub(super) fn send(&mut self, command: Command) -> Result<(), Notice> {
+        if !self.has_controls() {
+            return Err(Notice::new(Key::LiveOnlyWatch));
         }
-        self.menu = None;
+        if !self.follows {
+            return Err(Notice::new(Key::LivePast));
+        }
+
+        self.commands.push(command);
+        Ok(())
     }
 
-    /// Samples have no latencies, so the deployment gets the usual ones.
-    fn explore_sampled_servers(&mut self) {
-        let Some((members, timeouts)) = self.mirror().and_then(|mirror| Some((mirror.ensemble()?, mirror.timeouts())))
-        else {
-            return self.notify(Key::StopNoMembers, Vec::new());
+    /// Has the page open the real servers in Explore.
+    pub(super) fn explore(&mut self, mirror: &Mirror, texts: &Texts) -> Result<(), Notice> {
+        let deployment = if knowledge::has_stream(mirror) {
+            streamed_deployment(mirror)?
+        } else {
+            sampled_deployment(mirror, texts)?
         };
-
-        let mut deployment = Preset::OneSite.deployment();
-        deployment.servers = DeployedServer::all_of(&members, &deployment.sites[0].name);
-        deployment.timeouts = timeouts.unwrap_or_default();
-        deployment.name = self.texts.t(if timeouts.is_some() { Key::LiveExploreName } else { Key::LiveExploreAssumed });
-        match (deployment.validate(), self.mode.live_mut()) {
-            (Ok(_), Some(live)) => live.to_explore = Some(deployment),
-            (Ok(_), None) => {}
-            (Err(error), _) => self.notify(Key::LiveWhatifFailed, vec![("what", error.to_string())]),
-        }
-    }
-
-    fn explore_real_servers(&mut self) {
-        if !self.has_events() {
-            return self.explore_sampled_servers();
-        }
-        let Some(moment) = self.mirror().map(Mirror::moment) else { return };
-        let valid = |moment: Moment| moment.deployment().validate().map(|_| moment).map_err(MomentError::Deployment);
-        match (moment.and_then(valid), self.mode.live_mut()) {
-            (Err(error), _) => self.notify(Key::LiveWhatifFailed, vec![("what", error.to_string())]),
-            (Ok(moment), Some(live)) if !moment.assumptions().contains(&Assumption::WrongQuorum) => {
-                live.to_explore = Some(moment.deployment().clone());
-            }
-            (Ok(_), _) => self.notify(Key::AssumedWrongQuorum, Vec::new()),
-        }
-    }
-
-    fn simulate(&mut self, moment: Result<Moment, MomentError>) {
-        let start = |moment| Ok((World::from_moment(&moment, WorldSpec::default().seed)?, moment.assumptions()));
-        let (world, assumptions) = match moment.and_then(start) {
-            Ok(started) => started,
-            Err(error) => return self.notify(Key::LiveWhatifFailed, vec![("what", error.to_string())]),
-        };
-
-        let real = std::mem::replace(&mut self.timeline, Timeline::new(Driver::free(WorldSpec::default())));
-        let before = match std::mem::replace(&mut self.mode, Mode::Free) {
-            Mode::Live(mut live) if real.moment() > 0 => {
-                // Their responses would find no live mode.
-                live.lookups.abandon();
-                Some(Box::new((*live, real)))
-            }
-            _ => None,
-        };
-        self.begin(Setup::new(world.spec().clone()), None);
-
-        // The election of servers that start from data directories is no part of the question.
-        let mut timeline = Timeline::new(Driver::simulating(world));
-        let skipped = if assumptions.contains(&Assumption::Election) { CATCH_UP } else { 0 };
-        for _ in 0..skipped {
-            if timeline.world().simulation().is_some_and(World::is_agreed) || timeline.step().is_none() {
-                break;
-            }
-        }
-
-        self.mode = Mode::WhatIf(WhatIf { assumptions, before });
-        self.selected = timeline.world().leader().unwrap_or(self.selected);
-        // The assumptions, and below them the leader's state and controls.
-        if self.has_panels() {
-            self.show_panel(Panel::Server);
-            self.show_panel(Panel::Checks);
-        }
-        self.show(timeline);
+        self.to_explore = Some(deployment);
+        Ok(())
     }
 }
 
-fn timeline_of(live: &Live) -> Timeline {
-    Timeline::new(Driver::real(Box::new(CapturedWorld::new(live.capture.clone()))))
+fn streamed_deployment(mirror: &Mirror) -> Result<Deployment, Notice> {
+    let moment = mirror.moment().map_err(cannot_simulate)?;
+    moment.deployment().validate().map_err(MomentError::Deployment).map_err(cannot_simulate)?;
+    if moment.assumptions().contains(&Assumption::WrongQuorum) {
+        return Err(Notice::new(Key::AssumedWrongQuorum));
+    }
+    Ok(moment.deployment().clone())
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::action::Action;
-    use crate::texts::Lang;
-    use zebu_core::id::ServerId;
-    use zebu_core::stream::{self, Header, Item, ServerStep};
+/// Samples have no latencies, so the deployment gets the usual ones.
+fn sampled_deployment(mirror: &Mirror, texts: &Texts) -> Result<Deployment, Notice> {
+    let members = mirror.ensemble().ok_or_else(|| Notice::new(Key::StopNoMembers))?;
+    let timeouts = mirror.timeouts();
 
-    /// The first response of a demo that has just started.
-    fn first_response() -> LiveAction {
-        let mut bytes = stream::begin();
-        Header { source: Source::Demo, is_continued: false, next: 9, began_ms: 0, open_at: None, warnings: Vec::new() }
-            .encode_with(None, &mut bytes);
-        ServerStep { at: Instant(1), server: ServerId(1), items: vec![Item::Stopped] }.with(None).encode(&mut bytes);
-        LiveAction::Received(bytes)
-    }
+    let mut deployment = Preset::OneSite.deployment();
+    deployment.servers = DeployedServer::all_of(&members, &deployment.sites[0].name);
+    deployment.timeouts = timeouts.unwrap_or_default();
+    deployment.name = texts.t(if timeouts.is_some() { Key::LiveExploreName } else { Key::LiveExploreAssumed });
 
-    fn after(state: &mut State, action: LiveAction) -> Connection {
-        state.reduce(Action::Live(action));
-        state.reduce(Action::Frame(0.1, 600));
-        state.live().unwrap().connection.clone()
-    }
+    deployment.validate().map_err(cannot_simulate)?;
+    Ok(deployment)
+}
 
-    fn opened() -> State {
-        let mut state = State::new(Lang::En);
-        after(&mut state, LiveAction::Open);
-        state
-    }
+pub(super) fn cannot_simulate(error: impl ToString) -> Notice {
+    Notice::new(Key::LiveWhatifFailed).with("what", error)
+}
 
-    #[test]
-    fn a_late_first_response_counts_like_a_quick_one() {
-        let no_zebu = LiveAction::Failed(String::new());
-        for (response, expected) in [(first_response(), Connection::Open), (no_zebu, Connection::Unavailable)] {
-            let mut state = opened();
-            assert_eq!(after(&mut state, LiveAction::Overdue), Connection::Overdue);
-            assert_eq!(after(&mut state, response), expected);
-        }
-    }
+/// Plays the last change again.
+pub(super) fn replay(timeline: &Timeline) -> [Effect; 3] {
+    [Effect::Pause, Effect::Seek(last_change(timeline).unwrap_or(1)), Effect::Play]
+}
 
-    #[test]
-    fn without_new_steps_the_caption_says_that_the_state_is_old() {
-        for failure in
-            [LiveAction::Overdue, LiveAction::Unanswered, LiveAction::Coming, LiveAction::Failed("no".into())]
-        {
-            let mut state = opened();
-            after(&mut state, first_response());
-            after(&mut state, failure);
-            assert_eq!(state.words().text, state.texts.t(Key::LiveStale));
+/// The moment before the last fault, election or request that made the servers do something.
+fn last_change(timeline: &Timeline) -> Option<u64> {
+    let is_cause = |entry: &&Entry| {
+        matches!(
+            *entry.what,
+            TraceEvent::Started { .. }
+                | TraceEvent::Stopped { .. }
+                | TraceEvent::Paused { .. }
+                | TraceEvent::Resumed { .. }
+                | TraceEvent::Command { .. }
+                | TraceEvent::Asked { .. }
+                | TraceEvent::Note { what: ProtocolEvent::ElectionStarted { .. }, .. }
+        )
+    };
+    let is_write =
+        |entry: &&Entry| matches!(*entry.what, TraceEvent::Note { what: ProtocolEvent::Proposed { .. }, .. });
 
-            after(&mut state, first_response());
-            assert_ne!(state.words().text, state.texts.t(Key::LiveStale));
-        }
-    }
-
-    #[test]
-    fn a_new_demo_ends_the_warning_during_a_replay() {
-        let mut state = opened();
-        after(&mut state, first_response());
-        state.reduce(Action::Pause);
-        after(&mut state, LiveAction::Unanswered);
-
-        assert_eq!(after(&mut state, first_response()), Connection::Open);
-        assert!(state.live().unwrap().is_outdated, "the replay keeps its steps");
-    }
+    let entries = timeline.history().entries().iter().rev();
+    let mut causes = entries.skip_while(|entry| !matches!(*entry.what, TraceEvent::Note { .. })).filter(is_cause);
+    let last = causes.next().or_else(|| timeline.history().entries().iter().rfind(is_write))?;
+    let first = causes.take_while(|entry| last.at.since(entry.at) < SAME_CHANGE).last().unwrap_or(last);
+    Some(first.event.saturating_sub(1).max(1))
 }

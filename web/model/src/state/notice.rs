@@ -1,8 +1,10 @@
 //! Messages to the viewer.
 
 use crate::history::playback::pace::reading;
-use crate::state::State;
+use crate::lessons::storyboard::ShowError;
+use crate::state::error_texts;
 use crate::texts::{Key, Texts};
+use zebu_core::sim::CommandError;
 
 /// Notices that only confirm what somebody has done. They disappear; errors stay until they are closed.
 const CONFIRMATIONS: [Key; 5] =
@@ -16,6 +18,16 @@ pub struct Notice {
 }
 
 impl Notice {
+    pub(super) fn new(key: Key) -> Notice {
+        Notice { key, values: Vec::new() }
+    }
+
+    /// Fills a placeholder of the text.
+    pub(super) fn with(mut self, name: &'static str, value: impl ToString) -> Notice {
+        self.values.push((name, value.to_string()));
+        self
+    }
+
     /// In the reader's language.
     pub fn text(&self, t: &Texts) -> String {
         let values: Vec<(&str, &dyn std::fmt::Display)> =
@@ -35,8 +47,14 @@ impl Notice {
     }
 }
 
-impl State {
-    pub(super) fn notify(&mut self, key: Key, values: Vec<(&'static str, String)>) {
-        self.notice = Some(Notice { key, values });
+impl From<CommandError> for Notice {
+    fn from(error: CommandError) -> Notice {
+        Notice::new(error_texts::text_key(error.code())).with("what", error)
+    }
+}
+
+impl From<ShowError> for Notice {
+    fn from(error: ShowError) -> Notice {
+        Notice { key: error.key, values: error.values }
     }
 }

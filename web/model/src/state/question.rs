@@ -1,7 +1,9 @@
 //! The question, the answer and the challenge of a lesson at this moment.
 
+use crate::action::view_options::ViewOptions;
 use crate::lessons::choices::shuffled;
-use crate::state::State;
+use crate::state::reading::Reading;
+use crate::texts::Texts;
 
 /// A question before a passage.
 #[derive(Clone, Debug, PartialEq)]
@@ -30,22 +32,21 @@ impl Question {
     }
 }
 
-pub fn current_question(state: &State) -> Option<Question> {
-    let scenario = state.scenario()?;
-    let (step, asked) = state.question()?;
-    let t = &state.texts;
+pub(super) fn current_question(reading: Reading<'_>, options: &ViewOptions, t: &Texts) -> Option<Question> {
+    let scenario = reading.lesson.run();
+    let (step, asked) = reading.question()?;
     Some(Question {
         scenario: scenario.name().to_owned(),
         step,
         question: t.own(&asked.question),
         choices: shuffled(asked).into_iter().map(|(index, choice)| (index, t.own(choice))).collect(),
         answer: asked.answer,
-        chosen: state.view_options.answers.get(&(scenario.name().to_owned(), step)).copied(),
+        chosen: options.answers.get(&(scenario.name().to_owned(), step)).copied(),
     })
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum Grade {
     Right,
     Wrong,
     /// No answer.
@@ -56,28 +57,28 @@ pub enum Verdict {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Answer {
     pub question: String,
-    pub verdict: Verdict,
+    pub grade: Grade,
     pub answer: String,
     pub because: String,
 }
 
 impl Answer {
     pub fn was_given(&self) -> bool {
-        self.verdict != Verdict::Open
+        self.grade != Grade::Open
     }
 }
 
 /// The answer that the last passage has shown. It makes room for the next question.
-pub fn current_answer(state: &State) -> Option<Answer> {
-    let (step, asked) = state.passage()?.answered().filter(|_| state.question().is_none())?;
-    let (scenario, t) = (state.scenario()?, &state.texts);
-    let verdict = match state.view_options.answers.get(&(scenario.name().to_owned(), step)) {
-        None => Verdict::Open,
-        Some(chosen) if *chosen == asked.answer => Verdict::Right,
-        Some(_) => Verdict::Wrong,
+pub(super) fn current_answer(reading: Reading<'_>, options: &ViewOptions, t: &Texts) -> Option<Answer> {
+    let scenario = reading.lesson.run();
+    let (step, asked) = reading.answered()?;
+    let grade = match options.answers.get(&(scenario.name().to_owned(), step)) {
+        None => Grade::Open,
+        Some(chosen) if *chosen == asked.answer => Grade::Right,
+        Some(_) => Grade::Wrong,
     };
     let answer = asked.choices.get(asked.answer).map(|choice| t.own(choice)).unwrap_or_default();
-    Some(Answer { question: t.own(&asked.question), verdict, answer, because: t.own(&asked.because) })
+    Some(Answer { question: t.own(&asked.question), grade, answer, because: t.own(&asked.because) })
 }
 
 /// A challenge as it stands.
@@ -90,16 +91,16 @@ pub struct Challenge {
     pub proof: Option<String>,
 }
 
-/// The challenge of the scenario on the stage, unless it is a puzzle.
-pub fn current_challenge(state: &State) -> Option<Challenge> {
-    let challenge = state.scenario()?.challenge().filter(|challenge| challenge.allowed.is_empty())?;
-    let reached = challenge.is_reached(&(*state.view).clone().into());
-    let broken = state.timeline().world().spec().broken.is_some();
+/// The challenge of the scenario that is open, unless it is a puzzle.
+pub(super) fn current_challenge(reading: Reading<'_>, options: &ViewOptions, t: &Texts) -> Option<Challenge> {
+    let challenge = reading.lesson.run().challenge().filter(|challenge| challenge.allowed.is_empty())?;
+    let reached = challenge.is_reached(&(*reading.playback.view).clone().into());
+    let broken = reading.playback.timeline.world().spec().broken.is_some();
     Some(Challenge {
-        goal: state.texts.own(&challenge.goal),
-        attempts: state.view_options.attempts,
+        goal: t.own(&challenge.goal),
+        attempts: options.attempts,
         reached,
         broken,
-        proof: (state.view_options.given_up || reached).then(|| state.texts.own(&challenge.proof)),
+        proof: (options.given_up || reached).then(|| t.own(&challenge.proof)),
     })
 }

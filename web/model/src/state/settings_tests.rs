@@ -51,7 +51,8 @@ fn a_lesson_with_other_settings_says_so() {
 fn the_steps_of_released_lessons_lead_to_the_same_states() {
     for line in RELEASED_LESSONS.lines() {
         let name = line.split(' ').next().unwrap();
-        let mut driver = State::at(&format!("#/s/{name}?step=1")).driver();
+        let state = State::at(&format!("#/s/{name}?step=1"));
+        let mut driver = state.mode.driver(&state.playback.setup);
 
         let mut moves = 0;
         while driver.outcome().is_none() {
@@ -92,8 +93,8 @@ fn an_address_keeps_its_edition_when_it_is_shared() {
 
         let again = State::at(&format!("#/r/{}", run.to_link()));
         assert_eq!(
-            (again.run().setup.edition(), again.digest, again.notice.is_none()),
-            (edition, state.digest, true),
+            (again.run().setup.edition(), again.playback.digest, again.notice.is_none()),
+            (edition, state.playback.digest, true),
             "{address}"
         );
     }
@@ -105,7 +106,7 @@ fn released_links_open_at_their_digest_and_can_be_shared_again() {
         let state = State::at(link);
         assert!(state.notice.is_none() && state.timeline().moment() > 0, "{link}");
 
-        let again = state.address();
-        assert_eq!(State::at(&again).digest, state.digest, "{again}");
+        let again = state.location().address();
+        assert_eq!(State::at(&again).playback.digest, state.playback.digest, "{again}");
     }
 }

@@ -14,7 +14,7 @@ fn create(state: &mut State, path: &str) {
 }
 
 fn connect(state: &mut State) {
-    state.act(Action::Command(Command::Connect { client: ClientId(0), server: state.leader().unwrap().id }));
+    state.act(Action::Command(Command::Connect { client: ClientId(0), server: state.playback.leader().unwrap().id }));
 }
 
 fn step_until(state: &mut State, holds: impl Fn(&State) -> bool) {
@@ -29,14 +29,18 @@ fn drawn(state: &State, view: View) -> String {
 fn the_next_milestone_stops_at_each_kind_of_important_event_and_says_why() {
     let (mut state, mut kinds, mut reasons) = (State::at("#/?paused"), BTreeSet::new(), String::new());
     for _ in 0..150 {
-        if state.leader().is_some() && state.view.clients.is_empty() {
+        if state.playback.leader().is_some() && state.view().clients.is_empty() {
             connect(&mut state);
             create(&mut state, "/a");
         }
         state.act(Action::NextMilestone);
-        kinds.extend(state.stopped_at().iter().map(|milestone| format!("{milestone:?}")));
-        reasons
-            .extend(state.caption_entry().and_then(|entry| Some(captions::caption(&state.texts, &entry.what, 3)?.why)));
+        kinds.extend(state.time.stopped_at(state.timeline()).iter().map(|milestone| format!("{milestone:?}")));
+        reasons.extend(
+            state
+                .narrator()
+                .caption_entry()
+                .and_then(|entry| Some(captions::caption(&state.texts, &entry.what, 3)?.why)),
+        );
         if kinds.len() == 8 {
             break;
         }
@@ -59,7 +63,7 @@ fn the_server_that_is_marked_is_named_in_the_caption() {
     let (mut state, mut marked) = (State::at("#/s/leader-crash?paused"), BTreeSet::new());
     for _ in 0..60 {
         state.act(Action::Step);
-        let Some(event) = state.caption_entry().map(|entry| &entry.what) else { continue };
+        let Some(event) = state.narrator().caption_entry().map(|entry| &entry.what) else { continue };
         if let Some((server, caption)) = captions::subject(event).zip(captions::caption(&state.texts, event, 3)) {
             assert!(caption.text.contains(&server.to_string()), "{server}: {}", caption.text);
             marked.insert(server);
@@ -73,10 +77,10 @@ fn a_znode_that_a_paused_server_lacks_is_marked() {
     let mut state = State::at(ELECTED);
     connect(&mut state);
     create(&mut state, "/a");
-    step_until(&mut state, |state| state.view.servers.iter().all(|server| server.committed.counter() == 2));
+    step_until(&mut state, |state| state.view().servers.iter().all(|server| server.committed.counter() == 2));
     state.act(Action::Command(Command::Pause { server: ServerId(1) }));
     create(&mut state, "/b");
-    step_until(&mut state, |state| state.view.servers[1..].iter().all(|server| server.committed.counter() == 3));
+    step_until(&mut state, |state| state.view().servers[1..].iter().all(|server| server.committed.counter() == 3));
 
     state.act(Action::Select(ServerId(1)));
     let tree = drawn(&state, View::Tree);
@@ -87,7 +91,7 @@ fn a_znode_that_a_paused_server_lacks_is_marked() {
 fn the_logs_count_the_acks_of_each_open_proposal() {
     let mut state = State::at(ELECTED);
     connect(&mut state);
-    step_until(&mut state, |state| state.view.clients[0].connected);
+    step_until(&mut state, |state| state.view().clients[0].connected);
     (1..=3).for_each(|id| state.act(Action::Command(Command::Pause { server: ServerId(id) })));
     ["/a", "/b"].into_iter().for_each(|path| create(&mut state, path));
 

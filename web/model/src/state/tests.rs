@@ -1,10 +1,14 @@
 //! The page's behaviour without a browser.
 
-use super::*;
 use crate::action::view_options::ViewAction;
 use crate::action::{Action, TimeAction};
+use crate::history::driver::ScenarioOutcome;
 use crate::state::lesson::EMBEDDED;
+use crate::state::{State, question};
+use crate::texts::Lang;
+use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
+use zebu_core::typed::view::DisplayState;
 
 fn frames(state: &mut State, seconds: f64) {
     for _ in 0..(seconds * 30.0) as usize {
@@ -15,7 +19,7 @@ fn frames(state: &mut State, seconds: f64) {
 #[test]
 fn an_embed_without_options_plays_a_lesson_by_itself() {
     let mut state = State::new(Lang::En);
-    state.is_embedded = true;
+    state.layout.is_embedded = true;
     state.reduce(Action::Route(String::new()));
     assert_eq!(state.scenario().map(|l| l.name()), Some(EMBEDDED));
     for _ in 0..200 {
@@ -35,7 +39,7 @@ fn an_embed_without_options_plays_a_lesson_by_itself() {
 #[test]
 fn any_action_stops_the_automatic_playback() {
     let mut state = State::new(Lang::En);
-    state.is_embedded = true;
+    state.layout.is_embedded = true;
     state.reduce(Action::Route("#/".into()));
     assert!(state.pause_to_read().is_some());
     state.reduce(Action::Pause);
@@ -48,7 +52,7 @@ fn any_action_stops_the_automatic_playback() {
     assert!(state.scenario().is_none() && state.player().is_playing());
     state.reduce(Action::Route("#/?".into()));
     assert!(state.scenario().is_none(), "free mode has an address");
-    assert!(state.view.servers.iter().all(|server| server.state != DisplayState::Down));
+    assert!(state.view().servers.iter().all(|server| server.state != DisplayState::Down));
 }
 
 #[test]
@@ -97,34 +101,33 @@ fn cancel_or_another_run_ends_a_search() {
 }
 
 #[test]
-fn black_belongs_to_stage_mode() {
+fn black_belongs_to_the_classroom() {
     let mut state = State::new(Lang::En);
     state.reduce(Action::Black);
     assert!(!state.view_options.black);
-    state.reduce(Action::StageMode);
+    state.reduce(Action::Classroom);
     state.reduce(Action::Black);
     assert!(state.view_options.black);
-    state.reduce(Action::StageMode);
+    state.reduce(Action::Classroom);
     state.reduce(Action::Black);
     assert!(!state.view_options.black, "there is always a way back");
 }
 
 #[test]
 fn an_answer_is_kept_and_the_solution_appears_after_the_passage() {
-    use crate::state::question;
     let mut state = State::new(Lang::En);
     state.reduce(Action::Scenario(EMBEDDED.into()));
     while state.question().is_none() {
         state.reduce(Action::NextScenarioStep);
     }
     let step = state.question().map(|(step, _)| step).unwrap();
-    assert!(question::current_answer(&state).is_none());
+    assert!(state.answer().is_none());
     state.reduce(Action::View(ViewAction::Answer(EMBEDDED.into(), step, 0)));
-    assert!(state.player().is_playing() && question::current_question(&state).is_none());
+    assert!(state.player().is_playing() && state.lesson_text().unwrap().question.is_none());
     state.reduce(Action::NextScenarioStep);
-    let answer = question::current_answer(&state).unwrap();
+    let answer = state.answer().unwrap();
     let right = state.passage().and_then(|p| p.answered()).map(|(_, q)| q.answer == 0);
-    assert_eq!(Some(answer.verdict == question::Verdict::Right), right);
+    assert_eq!(Some(answer.grade == question::Grade::Right), right);
 }
 
 #[test]
@@ -133,17 +136,17 @@ fn dragging_ends_when_the_slider_rests() {
     for _ in 0..100 {
         state.reduce(Action::Step);
     }
-    let there = state.digest;
+    let there = state.playback.digest;
     assert!(there.is_some());
     state.reduce(Action::SeekPlace(0.2));
     for meanwhile in [Action::Resize(900.0, 400.0), Action::Time(TimeAction::Hover(None))] {
         state.reduce(meanwhile);
-        assert!(state.is_dragging() && state.digest.is_none());
+        assert!(state.playback.is_dragging() && state.playback.digest.is_none());
     }
     frames(&mut state, 0.3);
-    assert!(!state.is_dragging());
-    assert!(state.digest.is_some() && state.digest != there);
+    assert!(!state.playback.is_dragging());
+    assert!(state.playback.digest.is_some() && state.playback.digest != there);
     state.reduce(Action::SeekPlace(1.0));
     state.reduce(Action::StepBack);
-    assert!(!state.is_dragging(), "another change ends it at once");
+    assert!(!state.playback.is_dragging(), "another change ends it at once");
 }

@@ -14,18 +14,20 @@ use zebu_core::rng::Rng;
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::typed::view::{DisplayState, Place};
 
-fn words(state: &State, view: View) -> String {
+fn text_in(state: &State, view: View) -> String {
     check::words(&Scene { size: (1920.0, 760.0), ..state.scene() }.draw(view))
 }
 
 #[test]
 fn the_timeout_of_a_leader_without_a_majority_only_shrinks() {
     let (mut state, mut shares) = (State::at_start_of("leader-in-minority", Lang::En), Vec::new());
-    while state.timeline.driver().outcome().is_none() {
+    while state.timeline().driver().outcome().is_none() {
         state.act(Action::Step);
-        let leader = Some(&state.view.servers[4]).filter(|server| server.serving);
+        let leader = Some(&state.view().servers[4]).filter(|server| server.serving);
         shares.extend(
-            leader.and_then(|leader| crate::pictures::timer_arc::running(leader, state.view.at)).map(|(_, left)| left),
+            leader
+                .and_then(|leader| crate::pictures::timer_arc::running(leader, state.view().at))
+                .map(|(_, left)| left),
         );
     }
     assert!(shares.len() > 3 && shares.is_sorted_by(|earlier, later| earlier >= later), "{shares:?}");
@@ -34,10 +36,10 @@ fn the_timeout_of_a_leader_without_a_majority_only_shrinks() {
 #[test]
 fn the_meter_forgets_an_election_when_the_leader_loses_links() {
     let mut state = State::at("#/s/exercise-two-leaders?run=end");
-    assert!(words(&state, View::Servers).contains("Server 5 is elected"));
+    assert!(text_in(&state, View::Servers).contains("Server 5 is elected"));
 
     (2..=4).for_each(|to| state.act(Action::Command(Command::Cut { from: ServerId(5), to: ServerId(to), both: true })));
-    assert!(!words(&state, View::Servers).contains("Server 5 is elected"));
+    assert!(!text_in(&state, View::Servers).contains("Server 5 is elected"));
 }
 
 #[test]
@@ -46,7 +48,7 @@ fn a_commit_without_a_quorum_is_shown_as_a_fault() {
     state.act(Action::Command(Command::Break { rule: Some(BrokenRule::CommitWithoutQuorum) }));
     state.act(Action::Ask { client: ClientId(0), via: None, line: "create /x 1".into() });
     state.act(Action::Time(TimeAction::Skip(1)));
-    assert!(words(&state, View::Servers).contains("committed with only 1 of 3 needed ACKs"));
+    assert!(text_in(&state, View::Servers).contains("committed with only 1 of 3 needed ACKs"));
 }
 
 /// The numbers after `before` in a text, up to the end of its sentence.
@@ -62,7 +64,7 @@ fn headline_meter_and_cards_agree_at_every_event_of_runs_with_faults() {
         let (mut state, mut dice) = (State::at(&format!("#/?seed={seed}&v=4&paused")), Rng::new(seed));
         for step in 1..=700 {
             let [server, to] = [(); 2].map(|()| ServerId(dice.between(1, 5).cast_signed()));
-            let leader = state.leader().map_or(server, |leader| leader.id);
+            let leader = state.playback.leader().map_or(server, |leader| leader.id);
             state.act(match (step % 70, dice.below(5)) {
                 (0, 0) => Action::Command(Command::Kill { server: leader }),
                 (0, 1) => Action::Command(Command::Cut { from: leader, to, both: true }),
@@ -71,9 +73,9 @@ fn headline_meter_and_cards_agree_at_every_event_of_runs_with_faults() {
                 _ => Action::Step,
             });
 
-            let (headline, picture) = (state.words(), words(&state, View::Servers));
+            let (headline, picture) = (state.narrator().caption(), text_in(&state, View::Servers));
             let place = format!("seed {seed}, step {step}: {headline:?} {picture}");
-            let server = |id: usize| &state.view.servers[id - 1];
+            let server = |id: usize| &state.view().servers[id - 1];
             for id in (1..=5).filter(|id| picture.contains(&format!("Server {id} is elected"))) {
                 assert_eq!(server(id).state, DisplayState::Leading, "{place}");
                 if let Some(voters) = numbers_after(&headline.why, "has the votes of")
@@ -94,7 +96,7 @@ fn headline_meter_and_cards_agree_at_every_event_of_runs_with_faults() {
                 assert!(picture.contains(&format!("voting for {id}")), "{place}");
             }
             if let Some(acks) = numbers_after(&picture, " is committed, with") {
-                assert!(acks[0] >= 3 && state.leader().is_some(), "{place}");
+                assert!(acks[0] >= 3 && state.playback.leader().is_some(), "{place}");
             }
         }
     }
@@ -117,7 +119,7 @@ fn in_two_phase_commit_a_participant_that_has_not_voted_frees_the_others() {
     state.act(Action::Command(Command::Kill { server: coordinator }));
     state.act(Action::Time(TimeAction::Skip(2)));
 
-    let picture = words(&state, View::Servers);
+    let picture = text_in(&state, View::Servers);
     assert_eq!(picture.matches("aborted").count(), 3, "{picture}");
 }
 
@@ -131,11 +133,11 @@ fn no_link_runs_behind_a_server() {
         let state = State::at(&address);
         let layout = Stage::still(&Scene { size, ..state.scene() }).layout;
 
-        let ids = state.servers();
+        let ids = state.playback.servers();
         let links = ids
             .iter()
             .flat_map(|from| ids.iter().filter(move |to| from < *to).map(move |to| (Place::Server(*from), *to)));
-        let tethers = state.view.clients.iter().filter_map(|client| Some((Place::Client(client.id), client.server?)));
+        let tethers = state.view().clients.iter().filter_map(|client| Some((Place::Client(client.id), client.server?)));
         for (from, to) in links.chain(tethers) {
             let (start, end) = layout.ends(from, Place::Server(to)).unwrap();
             let others = layout.servers.iter().filter(|(id, _)| *id != to && Place::Server(*id) != from);
@@ -180,23 +182,26 @@ fn the_epoch_has_one_name_at_a_time_while_islands_change() {
 fn lessons_leave_out_sessions_and_equal_trees() {
     let mut state = State::at_start_of("majority-in-order", Lang::En);
     state.finish_passage();
-    assert!(!words(&state, View::Logs).contains("session"));
+    assert!(!text_in(&state, View::Logs).contains("session"));
 
     let mut state = State::at("#/s/one-shot-watch?run=end");
-    assert!(!words(&state, View::Tree).contains("same tree"));
+    assert!(!text_in(&state, View::Tree).contains("same tree"));
     state.act(Action::Tools);
-    assert!(words(&state, View::Tree).contains("same tree"));
+    assert!(text_in(&state, View::Tree).contains("same tree"));
 }
 
 #[test]
 fn the_majorities_show_that_the_write_has_survived() {
-    let picture = words(&State::at("#/s/committed-survives?run=end"), View::Majorities);
+    let picture = text_in(&State::at("#/s/committed-survives?run=end"), View::Majorities);
     assert!(picture.contains("/x=precious") && picture.matches("has it now").count() == 2, "{picture}");
 }
 
 #[test]
 fn the_end_of_a_chapter_is_named() {
-    let onward = |lesson: &str| State::at(&format!("#/s/{lesson}?run=end")).onward();
+    let onward = |lesson: &str| {
+        let state = State::at(&format!("#/s/{lesson}?run=end"));
+        state.navigation.onward(&state.mode)
+    };
     assert_eq!(
         (onward("two-copies"), onward("a-majority")),
         (Some(Onward::Lesson("a-majority")), Some(Onward::Chapter("one-write")))

@@ -83,7 +83,8 @@ fn captions_and_pictures_of_the_prologue_have_no_term_but_majority() {
         let mut state = State::at_start_of(name, lang);
         while state.timeline().driver().outcome().is_none() {
             state.reduce(Action::Step);
-            let (caption, picture) = (state.words(), check::words(&state.scene().draw(state.view_options.view)));
+            let (caption, picture) =
+                (state.narrator().caption(), check::words(&state.scene().draw(state.view_options.view)));
             let shown = format!("{} {} {picture}", caption.text, caption.why);
             assert!(TERMS[1..].iter().all(|(english, chinese, _)| !uses(&shown, english, chinese)), "{shown}");
             assert!(!caption.text.is_empty() && !shown.contains(['/', '{']), "{name}: {shown}");

@@ -187,7 +187,7 @@ impl ExplorePage {
                 self.lab.texts = Texts::load(lang);
                 appearance::choose_language(lang, &self.lab.texts.t(Key::DesignerTitle));
             }
-            Action::StageMode => self.is_classroom = !self.is_classroom,
+            Action::Classroom => self.is_classroom = !self.is_classroom,
             Action::Dismiss => self.refusal = None,
             Action::Open(dialog) => {
                 self.close_import();

@@ -7,7 +7,7 @@ use zebu_core::config::BrokenRule;
 use zebu_core::sim::command::Command;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::action::view_options::ViewAction;
-use zebu_lab_model::state::question::{Answer, Challenge, Question, Verdict};
+use zebu_lab_model::state::question::{Answer, Challenge, Grade, Question};
 use zebu_lab_model::texts::{Key, Texts};
 
 /// The question as a card. An answer starts the passage.
@@ -29,10 +29,10 @@ pub fn question_card(t: &Texts, question: &Question) -> Html {
 }
 
 pub fn answer_card(t: &Texts, answer: &Answer) -> Html {
-    let (verdict, text) = match answer.verdict {
-        Verdict::Right => ("right", t.t(Key::LessonQuestionRight)),
-        Verdict::Wrong => ("wrong", t.t(Key::LessonQuestionWrong)),
-        Verdict::Open => ("open", String::new()),
+    let (verdict, text) = match answer.grade {
+        Grade::Right => ("right", t.t(Key::LessonQuestionRight)),
+        Grade::Wrong => ("wrong", t.t(Key::LessonQuestionWrong)),
+        Grade::Open => ("open", String::new()),
     };
     html! {
         <section class="predict told" data-testid="predict" aria-label={t.t(Key::LessonAnswer)}>

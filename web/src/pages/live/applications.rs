@@ -19,7 +19,7 @@ pub fn view(state: &State) -> Html {
         Some(Some(Ok(all))) => present(t, all),
         Some(Some(Err(why))) => vec![gap(live::unknown(t, why))],
         Some(None) => vec![remark(t.t(Key::LiveReading))],
-        None => state.mirror().map(|mirror| past(t, mirror)).unwrap_or_default(),
+        None => state.playback.mirror().map(|mirror| past(t, mirror)).unwrap_or_default(),
     };
     html! { <div class="live-page applications" data-testid="applications">{ sections }</div> }
 }

@@ -8,7 +8,8 @@ use zebu_lab_model::action::view_options::ViewAction;
 use zebu_lab_model::action::{Action, LiveAction, Panel, View};
 use zebu_lab_model::live::{assumptions, health, incidents, wording as words};
 use zebu_lab_model::state::State;
-use zebu_lab_model::state::live::{Connection, Live, WhatIf};
+use zebu_lab_model::state::live::{Connection, Live};
+use zebu_lab_model::state::what_if::WhatIf;
 use zebu_lab_model::texts::Key;
 
 const MAX_FILE_BYTES: usize = 200_000_000;
@@ -26,7 +27,7 @@ impl Bar<'_> {
     /// What the page shows, for its style sheet.
     pub fn kind(&self) -> Option<&'static str> {
         match self.state.live() {
-            None => self.state.what_if().map(|_| "what-if"),
+            None => self.state.mode.what_if().map(|_| "what-if"),
             Some(live) if live.capture.borrow().steps.is_empty() => Some("empty"),
             Some(live) if live.has_controls() => Some("demo"),
             Some(_) => Some("watch"),
@@ -40,7 +41,7 @@ impl Bar<'_> {
 
     /// The bar above the stage. Without steps, it explains how to get some.
     pub fn view(&self) -> Html {
-        let parts = match (self.state.live(), self.state.what_if()) {
+        let parts = match (self.state.live(), self.state.mode.what_if()) {
             (Some(live), _) => self.live_parts(live),
             (None, Some(what_if)) => self.what_if_parts(what_if),
             (None, None) => return html! {},
@@ -63,7 +64,7 @@ impl Bar<'_> {
 
     /// What a simulation of real servers assumes and has measured.
     pub fn assumptions(&self) -> Html {
-        let (Some(what_if), Some(deployment)) = (self.state.what_if(), self.state.deployment()) else {
+        let (Some(what_if), Some(deployment)) = (self.state.mode.what_if(), self.state.playback.deployment()) else {
             return html! {};
         };
         let (t, all) = (&self.state.texts, &what_if.assumptions);
@@ -80,13 +81,13 @@ impl Bar<'_> {
     fn live_parts(&self, live: &Live) -> Vec<Html> {
         let (t, capture) = (&self.state.texts, live.capture.borrow());
         let mut parts = Vec::new();
-        match self.state.mirror().filter(|_| !capture.steps.is_empty()) {
+        match self.state.playback.mirror().filter(|_| !capture.steps.is_empty()) {
             Some(mirror) => {
                 let time = browser::live::time_of_day(
-                    capture.header.began_ms.wrapping_add_unsigned(self.state.view.at.millis()),
+                    capture.header.began_ms.wrapping_add_unsigned(self.state.view().at.millis()),
                 );
                 parts.push(if live.is_now() { self.present() } else { line("live-state", time + " UTC") });
-                parts.extend(self.buttons(live, self.state.has_events()));
+                parts.extend(self.buttons(live, self.state.playback.has_events()));
                 if !live.is_stale() {
                     parts.push(line("live-figures", words::figures(t, mirror, live.has_controls())));
                 }
@@ -181,7 +182,7 @@ impl Bar<'_> {
     }
 
     fn save_button(&self, live: &Live) -> Html {
-        let (file, at, send) = (live.file(), self.state.view.at, self.send.clone());
+        let (file, at, send) = (live.file(), self.state.view().at, self.send.clone());
         let onclick = move |_| {
             if let Err(why) = browser::files::save("capture.zebu", &file(at), "application/octet-stream") {
                 send.emit(Action::Live(LiveAction::Refused(why)));

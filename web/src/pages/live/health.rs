@@ -11,15 +11,15 @@ use zebu_lab_model::state::live::Live;
 use zebu_lab_model::texts::{Key, Texts};
 
 pub fn view(state: &State, send: &Dispatch) -> Html {
-    let (t, Some(mirror)) = (&state.texts, state.mirror()) else { return Html::default() };
-    let mut cards = health::cards(t, mirror, &state.view, state.health());
+    let (t, Some(mirror)) = (&state.texts, state.playback.mirror()) else { return Html::default() };
+    let mut cards = health::cards(t, mirror, state.view(), state.health());
     if state.live().is_some_and(Live::is_stale) {
         for card in &mut cards {
             card.tone = Tone::Unknown;
         }
     }
 
-    let card = |one| card(t, one, state.takes_commands(), send);
+    let card = |one| card(t, one, state.mode.takes_commands(), send);
     html! {
         <div class="live-page health" data-testid="health">
             { headline(state) }

@@ -33,7 +33,7 @@ pub fn view(state: &State) -> Html {
         Some(Ok(chronicle)) if chronicle.witnesses.is_empty() => gap(t.t(Key::PastNoWitness)),
         Some(Ok(chronicle)) => {
             let (kept, is_loading) = (live.kept_ms(), live.to_load.is_some());
-            html! { <Incidents chronicle={chronicle.clone()} servers={state.servers()} {kept} {is_loading}/> }
+            html! { <Incidents chronicle={chronicle.clone()} servers={state.playback.servers()} {kept} {is_loading}/> }
         }
         Some(Err(why)) => gap(live::unknown(t, why)),
         None if live.is_complete() => gap(t.t(Key::PastNotInFile)),

@@ -50,7 +50,7 @@ impl Requests {
             browser::live::request(&address, (address == PROBE).then_some(""), answered);
         }
 
-        let Some(live) = state.live_mut() else { return };
+        let Some(live) = state.mode.live_mut() else { return };
         if let Some(deployment) = live.to_explore.take() {
             return browser::go(&Route::Explore(vec![deployment]));
         }

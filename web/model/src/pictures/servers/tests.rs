@@ -38,7 +38,7 @@ fn elected(settings: &str) -> State {
     let mut state = State::new(Lang::En);
     state.reduce(Action::Route(format!("#/?paused&{settings}")));
     state.reduce(Action::Resize(1280.0, 520.0));
-    step_until(&mut state, |state| state.view.servers.iter().all(|server| server.serving));
+    step_until(&mut state, |state| state.view().servers.iter().all(|server| server.serving));
     state
 }
 
@@ -47,7 +47,7 @@ fn ask(state: &mut State, client: u32, server: i64, line: &str) {
 }
 
 fn islands(state: &State) -> Vec<Vec<i64>> {
-    islands::of(&state.view).iter().map(|island| island.iter().map(|id| id.0).collect()).collect()
+    islands::of(state.view()).iter().map(|island| island.iter().map(|id| id.0).collect()).collect()
 }
 
 fn centre(state: &State, server: i64) -> Point {
@@ -80,9 +80,9 @@ fn a_minority_gets_too_few_acks_and_the_majority_begins_an_epoch() {
     step_until(&mut state, |state| shown(state).contains("new epoch 2"));
     assert!(shown(&state).contains("elected") && !shown(&state).contains("/seat = A"), "{}", shown(&state));
 
-    step_until(&mut state, |state| !state.view.servers[3].serving && state.view.clients[0].waiting.is_none());
+    step_until(&mut state, |state| !state.view().servers[3].serving && state.view().clients[0].waiting.is_none());
     ask(&mut state, 0, 4, "set /seat B");
-    step_until(&mut state, |state| state.view.clients[0].transcript.last().unwrap().response().is_some());
+    step_until(&mut state, |state| state.view().clients[0].transcript.last().unwrap().response().is_some());
     assert!(shown(&state).contains("then done"), "{}", shown(&state));
 }
 
@@ -123,7 +123,7 @@ fn servers_are_dragged_out_and_back() {
     assert_eq!(drag(4, Some(5)), [vec![4, 5], vec![1, 2, 3]]);
     assert_eq!(drag(4, Some(1)), [vec![5], vec![1, 2, 3, 4]]);
     assert_eq!(drag(5, Some(1)), [[1, 2, 3, 4, 5]]);
-    assert_eq!(state.view.links, []);
+    assert_eq!(state.view().links, []);
 }
 
 fn assert_legible(state: &State) {
@@ -135,7 +135,7 @@ fn assert_legible(state: &State) {
 
         let cards = &stage.layout.servers;
         assert!(cards.iter().all(|(a, one)| cards.iter().all(|(b, other)| a == b || !one.meets(other))), "{case}");
-        let hidden = state.view.clients.len() - stage.layout.clients.len();
+        let hidden = state.view().clients.len() - stage.layout.clients.len();
         assert_eq!(hidden > 0, words(&stage.drawing).contains(&format!("+{hidden} clients")), "{case}");
     }
 }
@@ -163,7 +163,7 @@ fn a_crowded_picture_summarises_and_says_so() {
             &format!("create /{}{client} <b>{}</b>", "很长".repeat(9), "W".repeat(90)),
         );
     }
-    step_until(&mut state, |state| state.view.clients.iter().any(|client| client.waiting.is_none()));
+    step_until(&mut state, |state| state.view().clients.iter().any(|client| client.waiting.is_none()));
     assert_legible(&state);
     for groups in ["1,2,3,10 | 4,5,6,11 | 7,8,9", "1|2|3|4|5|6|7|8|9|10|11"] {
         state.reduce(Action::Partition(groups.into()));

@@ -3,20 +3,26 @@
 
 #[cfg(test)]
 mod tests;
+pub mod viewpoint;
 pub mod your_turn;
 
-use super::State;
-use crate::action::view_options::ViewAction;
-use crate::action::{Action, View};
 use crate::course::exercise::Subject;
-use crate::follow::reaction::{Change, Reaction};
+use crate::follow::decision::Choice;
+use crate::follow::harm::Harm;
+use crate::follow::reaction::Reaction;
 use crate::follow::rules::Topic;
 use crate::follow::wording::Wording;
 use crate::follow::{Focus, Followed, Progress};
-use crate::history::playback::pace::reading;
+use crate::history::playback::pace;
+use crate::history::timeline::Timeline;
+use crate::state::effect::Effect;
+use crate::state::mode::Mode;
+use crate::state::notice::Notice;
+use crate::state::playback::Playback;
+use crate::state::reading::Reading;
 use crate::texts::{Caption, Key};
-use your_turn::{Answer, Score};
-use zebu_core::id::ServerId;
+use viewpoint::Viewpoint;
+use zebu_core::collections::BTreeMap;
 use zebu_core::typed::view::Place;
 
 /// Seconds that a message travels, and that anything else takes before its change is shown.
@@ -29,8 +35,11 @@ const MAX_MOVES: u64 = 2_000;
 /// The most steps of a scenario after which a reaction is still shown.
 const MAX_STEPS: usize = 6;
 
+/// A frame counts for at most so many seconds, so that no message arrives unseen.
+const LONGEST_FRAME: f64 = 0.1;
+
 #[derive(Default)]
-pub(super) struct Following {
+pub struct Following {
     shown: Option<Shown>,
     /// Where the run stood when `shown` was chosen. Anywhere else, it is chosen again.
     position: Option<Position>,
@@ -42,6 +51,10 @@ pub(super) struct Following {
 /// Branch, moment and number of commands.
 type Position = (u32, u64, usize);
 
+fn position_in(timeline: &Timeline) -> Position {
+    (timeline.branch(), timeline.moment(), timeline.commands().len())
+}
+
 struct Shown {
     followed: Followed,
     progress: Progress,
@@ -50,222 +63,224 @@ struct Shown {
     answer: Option<Answer>,
 }
 
-impl State {
-    pub fn is_following(&self) -> bool {
-        self.view_options.view == View::OneMessage
+/// Whether the first answer was right, by the moment of its reaction.
+type Score = BTreeMap<u64, bool>;
+
+struct Answer {
+    question: String,
+    chosen: Choice,
+    right: Choice,
+    detour: Option<Detour>,
+}
+
+/// A branch on which the run goes on with a wrong choice.
+struct Detour {
+    harm: Harm,
+    /// The branch that has the right one, and its reaction.
+    branch: u32,
+    followed: Followed,
+}
+
+impl Shown {
+    fn new(followed: Followed, progress: Progress) -> Shown {
+        Shown { followed, progress, seconds: 0.0, answer: None }
     }
 
-    /// Real servers don't wait, and a puzzle has its own steps.
-    pub fn can_follow(&self) -> bool {
-        self.live().is_none() && self.welcome().is_none() && self.timeline.driver().referee().is_none()
+    fn harm(&self) -> Option<&Harm> {
+        Some(&self.answer.as_ref()?.detour.as_ref()?.harm)
     }
 
-    /// Opens the view as an address asks.
-    pub(super) fn follow_as(&mut self, you: Option<ServerId>) {
-        let known = you.filter(|id| self.servers().contains(id));
-        if self.can_follow() {
-            self.pause();
-            self.choose_view(ViewAction::Show(View::OneMessage));
-            self.choose_view(ViewAction::TakePlace(known));
-        }
-        if known != you {
-            self.notify(Key::ErrorNoSuchServer, Vec::new());
-        }
+    /// Whether the run has moved on from the reaction.
+    fn shows_consequences(&self) -> bool {
+        self.harm().is_some_and(|harm| !matches!(harm, Harm::Chosen(_)))
     }
+}
 
-    pub(super) fn focus(&self) -> Focus<'_> {
-        let shown = self.time.following.shown.as_ref().filter(|shown| !shown.shows_consequences());
-        let is_recovery = self.exercise().is_some_and(|exercise| exercise.subject == Subject::Recovery);
+impl Following {
+    pub(super) fn focus(&self, playback: &Playback, viewpoint: Viewpoint<'_>) -> Focus<'_> {
+        let shown = self.shown.as_ref().filter(|shown| !shown.shows_consequences());
+        let is_recovery = viewpoint.mode.exercise().is_some_and(|exercise| exercise.subject == Subject::Recovery);
 
         let shown = shown.map(|shown| (&shown.followed, shown.progress));
-        Focus { shown, you: self.you(), first_topic: is_recovery.then_some(Topic::Recovery) }
+        Focus { shown, you: viewpoint.you(playback), first_topic: is_recovery.then_some(Topic::Recovery) }
     }
 
     fn progress(&self) -> Option<Progress> {
-        self.time.following.shown.as_ref().map(|shown| shown.progress)
+        self.shown.as_ref().map(|shown| shown.progress)
     }
 
     /// Whether a message is on its way, or waits for the student.
-    pub fn awaits_reaction(&self) -> bool {
+    pub(super) fn awaits_reaction(&self) -> bool {
         self.progress().is_some_and(|progress| progress != Progress::Done)
     }
 
-    fn wording(&self) -> Wording<'_> {
-        Wording { texts: &self.texts, view: &self.view }
+    /// How many first answers were right, and how many there were.
+    pub fn score(&self) -> (usize, usize) {
+        let score = &self.score;
+        (score.values().filter(|is_right| **is_right).count(), score.len())
+    }
+
+    /// Whether the run shows what a wrong choice leads to.
+    pub(super) fn shows_harm(&self) -> bool {
+        self.shown.as_ref().is_some_and(|shown| shown.harm().is_some())
+    }
+
+    /// The open lesson, which is silent while a message is on its way.
+    pub(super) fn reading<'a>(&self, mode: &'a Mode, playback: &'a Playback) -> Option<Reading<'a>> {
+        Some(Reading { lesson: mode.lesson()?, playback, awaits_reaction: self.awaits_reaction() })
     }
 
     /// The caption of the reaction that is shown. Its second sentence comes when the message has arrived.
-    pub(super) fn words_of_reaction(&self) -> Option<Caption> {
-        let shown = self.time.following.shown.as_ref()?;
-        let harm = shown.harm().and_then(|harm| self.wording().harm(harm));
-        let caption = harm.unwrap_or_else(|| self.wording().caption(&shown.followed.reaction));
+    pub(super) fn caption(&self, wording: &Wording<'_>) -> Option<Caption> {
+        let shown = self.shown.as_ref()?;
+        let harm = shown.harm().and_then(|harm| wording.harm(harm));
+        let caption = harm.unwrap_or_else(|| wording.caption(&shown.followed.reaction));
         Some(if self.awaits_reaction() { Caption { why: String::new(), ..caption } } else { caption })
     }
 
-    /// Takes the actions that have another meaning in this view. Returns whether it has.
-    pub(super) fn reduce_following(&mut self, action: &Action) -> bool {
-        let is_free = self.scenario().is_none();
-        match action {
-            Action::NextMessage if self.can_follow() => {
-                self.choose_view(ViewAction::Show(View::OneMessage));
-                self.pause();
-                self.next_reaction();
-            }
-            _ if !self.is_following() => return false,
-            Action::NextScenarioStep if is_free || self.is_within_passage() => {
-                self.pause();
-                self.next_reaction();
-            }
-            // The reaction that has ended the last passage has been read.
-            Action::Play | Action::Toggle if self.passage().is_some_and(|passage| passage.next.is_some()) => {
-                self.play();
-                self.next_reaction();
-            }
-            Action::PreviousScenarioStep => return self.previous_reaction() || is_free,
-            Action::Decide(choice) => self.decide(*choice),
-            _ => return false,
-        }
-        true
-    }
-
-    /// Whether Next goes on with the run, and not to a question or another lesson.
-    fn is_within_passage(&self) -> bool {
-        let has_steps = self.timeline.driver().outcome().is_none() && !self.has_another_page();
-        has_steps || self.is_interrupted() || self.awaits_reaction()
+    /// What the core does with the message that is shown, if that is the student's decision.
+    fn right_choice(&self, playback: &Playback, viewpoint: Viewpoint<'_>) -> Option<Choice> {
+        let reaction = &self.shown.as_ref()?.followed.reaction;
+        let is_own =
+            viewpoint.you(playback).map(Place::Server) == Some(reaction.place) && viewpoint.offers_your_turn(playback);
+        if is_own { reaction.change.choice() } else { None }
     }
 
     /// Lets the message arrive, or sends the next one.
-    pub(super) fn next_reaction(&mut self) {
+    pub(super) fn next_reaction(&mut self, playback: &mut Playback, viewpoint: Viewpoint<'_>) -> Vec<Effect> {
         match self.progress() {
-            Some(Progress::Travelling(_)) => self.arrive_at_receiver(),
-            Some(Progress::Asking) => self.react(None),
-            Some(Progress::Done) if self.show_more_harm() => {}
-            Some(Progress::Done) | None => self.look_for_reaction(),
+            Some(Progress::Travelling(_)) => self.arrive_at_receiver(playback, viewpoint),
+            Some(Progress::Asking) => self.react(playback, None),
+            Some(Progress::Done) | None => match self.show_more_harm(&mut playback.timeline) {
+                Some(effects) => effects,
+                None => self.look_for_reaction(playback, viewpoint),
+            },
         }
     }
 
-    fn look_for_reaction(&mut self) {
+    fn look_for_reaction(&mut self, playback: &mut Playback, viewpoint: Viewpoint<'_>) -> Vec<Effect> {
         for _ in 0..MAX_MOVES {
-            let was_over = self.timeline.driver().outcome().is_some();
-            if self.stops_at_memory_limit() {
-                return;
+            let was_over = playback.timeline.driver().outcome().is_some();
+            if let Err(notice) = playback.check_memory() {
+                return vec![Effect::Stop, Effect::Notify(notice)];
             }
-            let Some(happened) = self.timeline.step() else { break };
+            let Some(happened) = playback.timeline.step() else { break };
 
-            let moment = self.timeline.moment();
-            if let Some(reaction) = self.reaction_at(moment) {
-                let followed = self.followed(reaction);
-                return self.show_before(followed, Progress::Travelling(0.0));
+            let moment = playback.timeline.moment();
+            if let Some(reaction) = viewpoint.reaction_at(playback, moment) {
+                let followed = viewpoint.followed(playback, reaction);
+                return self.show_before(&mut playback.timeline, followed, Progress::Travelling(0.0));
             }
-            if happened.moved.starts_step || self.timeline.driver().outcome().is_some() != was_over {
-                return self.stop_following();
+            if happened.moved.starts_step || playback.timeline.driver().outcome().is_some() != was_over {
+                return stop(&playback.timeline);
             }
         }
 
-        self.stop_following();
-        self.notify(Key::FollowNothing, Vec::new());
+        let mut effects = stop(&playback.timeline);
+        effects.push(Effect::Notify(Notice::new(Key::FollowNothing)));
+        effects
     }
 
-    fn stop_following(&mut self) {
-        self.pause();
-        self.glide_to(self.timeline.moment());
-    }
-
-    /// In a server's place, the student sees what happens to that server, to clients, and to all.
-    fn reaction_at(&self, moment: u64) -> Option<Reaction> {
-        let concerns = |reaction: &Reaction, you: ServerId| {
-            reaction.is_at(you)
-                || matches!(reaction.place, Place::Client(_))
-                || matches!(reaction.change, Change::Other(_))
-        };
-        let reaction = Reaction::at(&self.timeline, moment)?;
-        self.you().is_none_or(|you| concerns(&reaction, you)).then_some(reaction)
-    }
-
-    fn followed(&self, reaction: Reaction) -> Followed {
-        Followed::new(reaction, &self.timeline, self.start_of_story())
-    }
-
-    /// What has prepared a lesson is not followed.
-    fn start_of_story(&self) -> u64 {
-        let has_lead_in = self.scenario().and_then(|run| run.steps().first()).is_some_and(|step| step.note.is_none());
-        let first_passage = self.timeline.scenario_steps().iter().copied().find(|start| *start > 0);
-        if has_lead_in && self.lesson_follows() { first_passage.unwrap_or(self.timeline.moment()) } else { 0 }
-    }
-
-    fn show_before(&mut self, followed: Followed, progress: Progress) {
-        self.timeline.seek(followed.reaction.moment.saturating_sub(1));
-        self.present(Shown { followed, progress, seconds: 0.0, answer: None });
+    fn show_before(&mut self, timeline: &mut Timeline, followed: Followed, progress: Progress) -> Vec<Effect> {
+        timeline.seek(followed.reaction.moment.saturating_sub(1));
+        self.present(timeline, Shown::new(followed, progress))
     }
 
     /// Shows a reaction where the run stands.
-    fn present(&mut self, shown: Shown) {
-        (self.time.following.shown, self.time.following.position) = (Some(shown), Some(self.position_in_run()));
-        self.glide_to(self.timeline.moment());
+    fn present(&mut self, timeline: &Timeline, shown: Shown) -> Vec<Effect> {
+        self.shown = Some(shown);
+        self.position = Some(position_in(timeline));
+        vec![Effect::Glide(timeline.moment())]
     }
 
-    /// A jump after which the picture moves, instead of changing at once.
-    fn glide_to(&mut self, moment: u64) {
-        (self.notice, self.menu) = (None, None);
-        self.seek(moment);
-        self.jumped = false;
-    }
-
-    fn position_in_run(&self) -> Position {
-        (self.timeline.branch(), self.timeline.moment(), self.timeline.commands().len())
-    }
-
-    fn arrive_at_receiver(&mut self) {
-        let has_decision = self.right_choice().is_some();
-        match &mut self.time.following.shown {
+    fn arrive_at_receiver(&mut self, playback: &mut Playback, viewpoint: Viewpoint<'_>) -> Vec<Effect> {
+        let has_decision = self.right_choice(playback, viewpoint).is_some();
+        match &mut self.shown {
             Some(shown) if has_decision => {
                 shown.progress = Progress::Asking;
-                self.pause();
+                vec![Effect::Pause]
             }
-            _ => self.react(None),
+            _ => self.react(playback, None),
         }
     }
 
     /// Lets the event happen.
-    fn react(&mut self, answer: Option<Answer>) {
-        let Some(shown) = self.time.following.shown.take() else { return };
-        let ends_passage = self.timeline.step().is_some_and(|happened| happened.moved.starts_step);
-        self.time.following.pauses_at = (ends_passage && self.player.is_playing()).then(|| self.timeline.moment());
-        self.present(Shown { progress: Progress::Done, answer, ..shown });
+    fn react(&mut self, playback: &mut Playback, answer: Option<Answer>) -> Vec<Effect> {
+        let Some(shown) = self.shown.take() else { return Vec::new() };
+        let ends_passage = playback.timeline.step().is_some_and(|happened| happened.moved.starts_step);
+        self.pauses_at = (ends_passage && playback.player.is_playing()).then(|| playback.timeline.moment());
+        self.present(&playback.timeline, Shown { progress: Progress::Done, answer, ..shown })
     }
 
-    /// Goes to the reaction before, within this passage. Returns whether there is one.
-    fn previous_reaction(&mut self) -> bool {
-        if self.return_to_decision() {
-            return true;
+    /// Goes to the reaction before, within this passage. `None` if there is none.
+    pub(super) fn previous_reaction(
+        &mut self,
+        playback: &mut Playback,
+        viewpoint: Viewpoint<'_>,
+    ) -> Option<Vec<Effect>> {
+        if let Some(effects) = self.return_to_decision(&mut playback.timeline) {
+            return Some(effects);
         }
 
-        let shown =
-            self.time.following.shown.as_ref().filter(|_| self.passage().is_none_or(|passage| passage.seen.is_none()));
-        let end = shown.map_or(self.timeline.moment() + 1, |shown| shown.followed.reaction.moment);
-        let passage = self.timeline.scenario_steps().iter().copied().rfind(|start| *start < self.timeline.moment());
-        let first = passage.unwrap_or(0).max(self.start_of_story()).max(end.saturating_sub(MAX_MOVES)) + 1;
-        let Some(moment) = (first..end).rev().find(|moment| self.reaction_at(*moment).is_some()) else { return false };
+        let shows_note = self.reading(viewpoint.mode, playback).is_some_and(|reading| reading.passage().seen.is_some());
+        let end = match &self.shown {
+            Some(shown) if !shows_note => shown.followed.reaction.moment,
+            Some(_) | None => playback.timeline.moment() + 1,
+        };
+        let passage =
+            playback.timeline.scenario_steps().iter().copied().rfind(|start| *start < playback.timeline.moment());
+        let first = passage.unwrap_or(0).max(viewpoint.start_of_story(playback)).max(end.saturating_sub(MAX_MOVES)) + 1;
+        let moment = (first..end).rev().find(|moment| viewpoint.reaction_at(playback, *moment).is_some())?;
 
-        self.pause();
-        self.time.following.position = None;
-        self.glide_to(moment);
-        true
+        self.position = None;
+        Some(vec![Effect::Pause, Effect::Glide(moment)])
+    }
+
+    /// Shows what a wrong choice leads to next, and at last the question again. `None` without such a choice.
+    fn show_more_harm(&mut self, timeline: &mut Timeline) -> Option<Vec<Effect>> {
+        let detour = self.shown.as_mut()?.answer.as_mut()?.detour.as_mut()?;
+        match detour.harm.next(timeline) {
+            Ok(Some(next)) => {
+                detour.harm = next;
+                let shown = self.shown.take()?;
+                Some(self.present(timeline, Shown { seconds: 0.0, ..shown }))
+            }
+            Ok(None) => self.return_to_decision(timeline),
+            Err(error) => {
+                let mut effects = self.return_to_decision(timeline)?;
+                effects.push(Effect::Notify(error.into()));
+                Some(effects)
+            }
+        }
+    }
+
+    /// Leaves the branch of a wrong choice, and asks again. `None` if the run is on no such branch.
+    fn return_to_decision(&mut self, timeline: &mut Timeline) -> Option<Vec<Effect>> {
+        let Detour { branch, followed, .. } = self.shown.as_mut()?.answer.as_mut()?.detour.take()?;
+        timeline.abandon_for(branch);
+
+        let mut effects = vec![Effect::Pause];
+        effects.extend(self.show_before(timeline, followed, Progress::Asking));
+        Some(effects)
     }
 
     /// Plays a frame. Playback goes on by itself when the caption can have been read.
-    pub(super) fn follow_frame(&mut self, seconds: f64) -> bool {
-        let seconds = seconds.min(0.1) * 2f64.powi(self.player.speed().into());
-        let caption = self.player.is_playing().then(|| self.words_of_reaction()).flatten();
-        let hold = caption.map_or(0.0, |caption| reading([caption.text.as_str(), &caption.why]));
+    /// `None` if the picture stays as it is.
+    pub(super) fn frame(
+        &mut self,
+        playback: &mut Playback,
+        viewpoint: Viewpoint<'_>,
+        seconds: f64,
+    ) -> Option<Vec<Effect>> {
+        let seconds = seconds.min(LONGEST_FRAME) * 2f64.powi(playback.player.speed().into());
+        let is_playing = playback.player.is_playing();
+        let caption = if is_playing { self.caption(&viewpoint.wording(playback)) } else { None };
+        let hold = caption.map_or(0.0, |caption| pace::reading([caption.text.as_str(), &caption.why]));
 
-        let is_read = match &mut self.time.following.shown {
+        let is_read = match &mut self.shown {
             Some(Shown { progress: Progress::Travelling(share), followed, .. }) => {
                 *share += seconds / if followed.reaction.message().is_some() { FLIGHT } else { MOMENT };
-                if *share >= 1.0 {
-                    self.arrive_at_receiver();
-                }
-                return true;
+                return Some(if *share >= 1.0 { self.arrive_at_receiver(playback, viewpoint) } else { Vec::new() });
             }
             Some(shown) => {
                 shown.seconds += seconds;
@@ -273,43 +288,48 @@ impl State {
             }
             None => true,
         };
-
-        let goes_on = is_read && self.player.is_playing();
-        if goes_on && self.time.following.pauses_at.take() == Some(self.timeline.moment()) {
-            self.stop_following();
-        } else if goes_on {
-            self.next_reaction();
+        if !is_read || !is_playing {
+            return None;
         }
-        goes_on
+
+        let ends_passage = self.pauses_at.take() == Some(playback.timeline.moment());
+        Some(if ends_passage { stop(&playback.timeline) } else { self.next_reaction(playback, viewpoint) })
     }
 
-    /// With reduced motion, a message arrives without travelling.
-    pub fn skip_travel(&mut self) {
+    /// Lets a travelling message arrive at once.
+    pub(super) fn skip_travel(&mut self, playback: &mut Playback, viewpoint: Viewpoint<'_>) -> Vec<Effect> {
         if matches!(self.progress(), Some(Progress::Travelling(_))) {
-            self.arrive_at_receiver();
+            self.arrive_at_receiver(playback, viewpoint)
+        } else {
+            Vec::new()
         }
     }
 
     /// After any other move of the run, shows the reaction that has just happened.
-    pub(super) fn refresh_following(&mut self) {
-        let position = self.is_following().then(|| self.position_in_run());
-        if self.time.following.position == position {
+    pub(super) fn refresh(&mut self, playback: &Playback, viewpoint: Viewpoint<'_>) {
+        let position = viewpoint.is_following().then(|| position_in(&playback.timeline));
+        if self.position == position {
             return;
         }
 
-        // The steps of a scenario are quiet moves, and may have followed the event.
-        let given = self.timeline.commands().last().map_or(0, |(at, _)| *at).max(self.start_of_story());
-        let (now, history) = (self.timeline.moment(), self.timeline.history());
-        let mut recent =
-            (given + 1..=now).rev().take(MAX_STEPS).take_while(|moment| *moment == now || history.is_quiet(moment + 1));
-        let reaction = position.and_then(|_| recent.find_map(|moment| self.reaction_at(moment)));
-
-        let done = |reaction| Shown {
-            followed: self.followed(reaction),
-            progress: Progress::Done,
-            seconds: 0.0,
-            answer: None,
-        };
-        (self.time.following.shown, self.time.following.position) = (reaction.map(done), position);
+        let reaction = if viewpoint.is_following() { last_reaction(playback, viewpoint) } else { None };
+        self.shown = reaction.map(|reaction| Shown::new(viewpoint.followed(playback, reaction), Progress::Done));
+        self.position = position;
     }
+}
+
+/// The reaction that has just happened. The steps of a scenario are quiet moves, and may have followed it.
+fn last_reaction(playback: &Playback, viewpoint: Viewpoint<'_>) -> Option<Reaction> {
+    let given = playback.timeline.commands().last().map_or(0, |(at, _)| *at).max(viewpoint.start_of_story(playback));
+    let now = playback.timeline.moment();
+    let history = playback.timeline.history();
+
+    let mut recent =
+        (given + 1..=now).rev().take(MAX_STEPS).take_while(|moment| *moment == now || history.is_quiet(moment + 1));
+    recent.find_map(|moment| viewpoint.reaction_at(playback, moment))
+}
+
+/// Pauses where the run stands.
+fn stop(timeline: &Timeline) -> Vec<Effect> {
+    vec![Effect::Pause, Effect::Glide(timeline.moment())]
 }

@@ -25,12 +25,12 @@ fn next(state: &mut State) {
 }
 
 fn is_over(state: &State) -> bool {
-    state.timeline.driver().outcome().is_some()
+    state.timeline().driver().outcome().is_some()
 }
 
 fn said(state: &State) -> String {
-    let words = state.words();
-    format!("{} {}", words.text, words.why)
+    let caption = state.narrator().caption();
+    format!("{} {}", caption.text, caption.why)
 }
 
 fn assert_legible(state: &State) {
@@ -46,7 +46,7 @@ fn assert_legible(state: &State) {
 fn next_decision(state: &mut State) -> Option<Choice> {
     for _ in 0..200 {
         if state.turn().is_some_and(|turn| matches!(turn.state, TurnState::Open(_))) {
-            return state.right_choice();
+            return state.following.right_choice(&state.playback, state.viewpoint());
         }
         if is_over(state) || state.notice.is_some() {
             break;
@@ -64,7 +64,7 @@ fn the_three_lessons_have_about_ten_messages_each_with_its_text_and_its_rule() {
         while !is_over(&state) {
             next(&mut state);
             assert_legible(&state);
-            let Some((followed, _)) = state.focus().shown else { continue };
+            let Some((followed, _)) = state.scene().focus.shown else { continue };
             println!("{}", said(&state));
 
             let reaction = &followed.reaction;
@@ -72,7 +72,7 @@ fn the_three_lessons_have_about_ten_messages_each_with_its_text_and_its_rule() {
             let Some(message) = reaction.message() else { continue };
             messages.insert(message.id);
 
-            let label = state.wording().label(&message.message);
+            let label = state.viewpoint().wording(&state.playback).label(&message.message);
             for (width, height, smallest_type) in SCREENS {
                 let drawing = Scene { size: (width, height), smallest_type, ..state.scene() }.draw(View::OneMessage);
                 let words = check::words(&drawing);
@@ -88,16 +88,16 @@ fn the_three_lessons_have_about_ten_messages_each_with_its_text_and_its_rule() {
 #[test]
 fn a_message_changes_nothing_before_it_has_arrived() {
     let mut state = State::at_start_of("one-write", Lang::En);
-    let has_entry = |state: &State| state.view.servers[2].logged.counter() == 3;
+    let has_entry = |state: &State| state.view().servers[2].logged.counter() == 3;
     state.act(Action::NextScenarioStep);
 
     for _ in 0..12 {
         state.reduce(Action::Frame(0.1, 8));
-        assert!(!has_entry(&state) && state.words().why.is_empty());
+        assert!(!has_entry(&state) && state.narrator().caption().why.is_empty());
     }
     (0..2).for_each(|_| state.act(Action::Frame(0.1, 8)));
     assert!(has_entry(&state));
-    assert_eq!(state.words().why, "The leader gives it the next number, and proposes it to the others.");
+    assert_eq!(state.narrator().caption().why, "The leader gives it the next number, and proposes it to the others.");
 }
 
 #[test]
@@ -120,7 +120,7 @@ fn every_protocol_and_size_can_be_followed_through_a_write_and_a_crash() {
         let mut state = State::at(&format!("#/?{options}&paused&follow"));
         state.act(Action::Time(crate::action::TimeAction::Skip(2)));
         let line = if options.contains("protocol") { "set /x 1" } else { "create /x 1" };
-        let server = state.leader().map_or(ServerId(1), |leader| leader.id);
+        let server = state.playback.leader().map_or(ServerId(1), |leader| leader.id);
 
         let mut rules = BTreeSet::new();
         for action in [
@@ -131,7 +131,7 @@ fn every_protocol_and_size_can_be_followed_through_a_write_and_a_crash() {
             for _ in 0..30 {
                 next(&mut state);
                 assert_legible(&state);
-                let Some((followed, _)) = state.focus().shown.filter(|_| state.notice.is_none()) else { break };
+                let Some((followed, _)) = state.scene().focus.shown.filter(|_| state.notice.is_none()) else { break };
                 rules.extend(followed.reaction.change.rule());
             }
         }
@@ -151,11 +151,11 @@ fn exercises_ask_every_kind_of_question_and_end_as_planned() {
             assert!(matches!(state.turn().unwrap().state, TurnState::Right(_)));
         }
 
-        let (right, all) = state.score();
+        let (right, all) = state.following.score();
         assert!(
-            state.trace_digest().is_some() && right == all && all > 0,
+            state.playback.trace_digest().is_some() && right == all && all > 0,
             "{subject:?} {seed}: {:?}",
-            state.timeline.driver().outcome()
+            state.timeline().driver().outcome()
         );
     }
     let all = "AcceptEpoch AckAfterDisk AdoptVote Commit KeepVote Sync(Diff) Sync(Snap) Sync(Trunc) Wait";
@@ -181,7 +181,7 @@ fn six_elections_in_a_row_are_decided_by_every_field_of_a_vote() {
             let mut state = State::after(Action::Exercise(Exercise { subject: Subject::Election, seed }));
             while let Some(right) = next_decision(&mut state) {
                 state.act(Action::Decide(right));
-                let why = state.words().why;
+                let why = state.narrator().caption().why;
                 let field = ["is later", "is newer", "is larger"].into_iter().find(|words| why.contains(words));
                 reasons.insert(format!("{right:?} {}", field.unwrap()));
             }
@@ -198,11 +198,11 @@ fn six_elections_in_a_row_are_decided_by_every_field_of_a_vote() {
 #[test]
 fn the_disks_with_the_write_can_be_counted_when_it_is_committed() {
     let mut state = State::at_start_of("one-write", Lang::En);
-    while !state.words().why.contains("2 disks are a majority") {
+    while !state.narrator().caption().why.contains("2 disks are a majority") {
         next(&mut state);
     }
 
-    assert_eq!(state.view.servers.iter().filter(|server| server.logged.counter() == 3).count(), 2);
+    assert_eq!(state.view().servers.iter().filter(|server| server.logged.counter() == 3).count(), 2);
 }
 
 #[test]
@@ -213,7 +213,7 @@ fn an_early_commit_and_an_early_ack_lose_a_write_and_lead_back_to_the_question()
             while let Some(other) = next_decision(&mut state).filter(|choice| *choice != right) {
                 state.act(Action::Decide(other));
             }
-            let (question, address) = (state.turn(), state.address());
+            let (question, address) = (state.turn(), state.location().address());
 
             state.act(Action::Decide(wrong));
             (0..2).for_each(|_| next(&mut state));
@@ -221,9 +221,12 @@ fn an_early_commit_and_an_early_ack_lose_a_write_and_lead_back_to_the_question()
             assert_legible(&state);
 
             next(&mut state);
-            assert_eq!((state.turn(), state.address(), state.timeline.branches().len()), (question, address, 1));
+            assert_eq!(
+                (state.turn(), state.location().address(), state.timeline().branches().len()),
+                (question, address, 1)
+            );
             state.act(Action::Decide(right));
-            assert_eq!(state.score().0 + 1, state.score().1, "only the first answer counts");
+            assert_eq!(state.following.score().0 + 1, state.following.score().1, "only the first answer counts");
         }
     }
 }
@@ -232,11 +235,14 @@ fn an_early_commit_and_an_early_ack_lose_a_write_and_lead_back_to_the_question()
 fn a_wrong_choice_without_a_broken_rule_gets_a_reason_and_the_run_goes_on() {
     let mut state = State::at("#/s/one-election?you=3");
     assert_eq!(next_decision(&mut state), Some(Choice::AdoptVote));
-    assert_eq!(state.view.servers[2].vote.unwrap().leader, ServerId(3));
+    assert_eq!(state.view().servers[2].vote.unwrap().leader, ServerId(3));
 
     state.act(Action::Decide(Choice::KeepVote));
     assert!(matches!(state.turn().unwrap().state, TurnState::Wrong(_)));
-    assert_eq!((state.view.servers[2].vote.unwrap().leader, state.is_interrupted()), (ServerId(2), false));
+    assert_eq!(
+        (state.view().servers[2].vote.unwrap().leader, state.reading().unwrap().is_interrupted()),
+        (ServerId(2), false)
+    );
 }
 
 #[test]
@@ -249,19 +255,22 @@ fn any_answer_at_any_server_of_a_free_run_can_be_given() {
                 for choice in right.all_like().iter().filter(|choice| **choice != right).take(1) {
                     state.act(Action::Decide(*choice));
                 }
-                if state.shows_harm() {
+                if state.following.shows_harm() {
                     next_decision(&mut state);
                     state.act(Action::Decide(right));
                 }
                 decisions += 1;
             }
-            let server = state.leader().unwrap().id;
+            let server = state.playback.leader().unwrap().id;
             state.act(match round {
                 0 => Action::Ask { client: ClientId(0), via: None, line: "create /x 1".into() },
                 _ => Action::Command(Command::Kill { server }),
             });
         }
-        assert!(decisions >= 2 && state.view.checks.iter().all(|check| check.broken.is_none()), "{seed}: {decisions}");
+        assert!(
+            decisions >= 2 && state.view().checks.iter().all(|check| check.broken.is_none()),
+            "{seed}: {decisions}"
+        );
     }
 }
 
@@ -272,26 +281,32 @@ fn a_fault_while_a_message_travels_ends_its_question() {
     state.act(Action::Command(Command::Kill { server: ServerId(3) }));
     state.act(Action::Decide(Choice::Commit));
 
-    assert_eq!((state.turn(), state.view.servers[2].state, state.score()), (None, DisplayState::Down, (0, 0)));
+    assert_eq!(
+        (state.turn(), state.view().servers[2].state, state.following.score()),
+        (None, DisplayState::Down, (0, 0))
+    );
 }
 
 #[test]
 fn links_keep_the_exercise_the_view_and_the_place() {
     let mut exercise = State::at("#/turn/one-election?seed=7&path=10-minutes");
-    assert_eq!(exercise.address(), "#/turn/one-election?seed=7&path=10-minutes");
+    assert_eq!(exercise.location().address(), "#/turn/one-election?seed=7&path=10-minutes");
     next_decision(&mut exercise);
-    let mut reloaded = State::at(&exercise.address());
+    let mut reloaded = State::at(&exercise.location().address());
     next_decision(&mut reloaded);
     assert_eq!(reloaded.turn(), exercise.turn());
-    assert_eq!(exercise.addresses_to_share(&exercise.run()).0, "#/turn/one-election?seed=7");
+    assert_eq!(exercise.location().addresses_to_share(&exercise.run()).0, "#/turn/one-election?seed=7");
 
     let mut free = State::at("#/?servers=3&step=40&v=4");
     free.act(Action::NextMessage);
     for you in [None, Some(ServerId(2))] {
         free.act(Action::View(ViewAction::TakePlace(you)));
-        let (long, short) = free.addresses_to_share(&free.run());
-        for copy in [long, short.unwrap(), free.address()].map(|address| State::at(&address)) {
-            assert_eq!((copy.is_following(), copy.you(), copy.view.digest()), (true, you, free.view.digest()));
+        let (long, short) = free.location().addresses_to_share(&free.run());
+        for copy in [long, short.unwrap(), free.location().address()].map(|address| State::at(&address)) {
+            assert_eq!(
+                (copy.is_following(), copy.viewpoint().you(&copy.playback), copy.view().digest()),
+                (true, you, free.view().digest())
+            );
         }
     }
 

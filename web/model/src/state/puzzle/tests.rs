@@ -5,6 +5,7 @@ use crate::puzzle::ladder::SolutionStep::{Ask, Cut, Kill, Repair, Restart, Until
 use crate::puzzle::ladder::{HINTS, LADDER, Puzzle, SolutionStep};
 use crate::puzzle::referee::{Miss, Verdict};
 use crate::state::State;
+use crate::state::puzzle::offered_moves;
 use crate::texts::puzzles::move_name;
 use crate::texts::{Lang, Texts};
 use zebu_core::id::ServerId;
@@ -23,17 +24,17 @@ fn turn(name: &str) -> State {
 }
 
 fn verdict(state: &State) -> Verdict {
-    state.referee().unwrap().verdict
+    state.playback.referee().unwrap().verdict
 }
 
 fn moves(state: &State) -> usize {
-    state.referee().unwrap().moves.len()
+    state.playback.referee().unwrap().moves.len()
 }
 
 /// Gives a command, which the menu of a server or client has to offer.
 fn choose(state: &mut State, command: Command) {
-    let mut targets = state.servers().into_iter().map(Target::Server).chain([A, B].map(Target::Client));
-    let target = targets.find(|target| state.offered_moves(*target).unwrap().contains(&command));
+    let mut targets = state.playback.servers().into_iter().map(Target::Server).chain([A, B].map(Target::Client));
+    let target = targets.find(|target| offered_moves(&state.playback, *target).unwrap().contains(&command));
     assert!(target.is_some() && move_name(&state.texts, &command).is_some(), "no menu has {command}");
 
     state.act(Action::Menu(target));
@@ -49,10 +50,10 @@ fn follow(state: &mut State, steps: &[SolutionStep]) {
             continue;
         };
         for presses in 0.. {
-            if holds(&state.view) {
+            if holds(state.view()) {
                 break;
             }
-            assert!(presses < 30, "{:?} needs too many presses", state.course_lesson());
+            assert!(presses < 30, "{:?} needs too many presses", state.mode.course_lesson());
             state.act(Action::NextScenarioStep);
         }
     }
@@ -63,10 +64,10 @@ fn run(state: &mut State) -> Verdict {
     let mut frames = 0;
     while verdict(state) == Verdict::Open {
         state.act(Action::Play);
-        while state.player.is_playing() {
+        while state.player().is_playing() {
             state.reduce(Action::Frame(0.1, 600));
             frames += 1;
-            assert!(frames < 600, "{:?} plays for too long", state.course_lesson());
+            assert!(frames < 600, "{:?} plays for too long", state.mode.course_lesson());
         }
     }
     verdict(state)
@@ -91,7 +92,7 @@ fn each_puzzle_is_solved_from_its_menus_and_its_link_replays_that() {
         let solved = run(&mut student);
         assert_eq!((student.solved_puzzle(), moves(&student)), (Some(puzzle.name), puzzle.fewest_moves()));
 
-        let mut teacher = open(&student.address());
+        let mut teacher = open(&student.location().address());
         assert_eq!((verdict(&teacher), moves(&teacher)), (solved, moves(&student)));
         teacher.act(Action::Puzzle(PuzzleAction::Replay));
         assert_eq!(verdict(&teacher), Verdict::Open);
@@ -108,7 +109,7 @@ fn no_puzzle_is_solved_by_waiting() {
             assert!(state.texts.has(&puzzle.key_of("miss")), "{}", puzzle.name);
         }
 
-        while state.timeline.world().now().0 < 30_000_000 && state.timeline.step().is_some() {}
+        while state.timeline().world().now().0 < 30_000_000 && state.playback.timeline.step().is_some() {}
         assert!(matches!(verdict(&state), Verdict::Missed(_)), "{}", puzzle.name);
     }
 }
@@ -143,7 +144,7 @@ fn solutions_without_a_write_under_way_also_work_later() {
     for puzzle in LADDER.iter().filter(|puzzle| puzzle.name != "exercise-two-leaders") {
         for events in [23, 60] {
             let mut state = turn(puzzle.name);
-            if state.view.clients.iter().any(|client| client.waiting.is_some()) {
+            if state.view().clients.iter().any(|client| client.waiting.is_some()) {
                 break;
             }
             (0..events).for_each(|_| state.act(Action::Step));
@@ -159,11 +160,11 @@ fn the_known_solution_plays_to_its_end_and_does_not_count() {
         let mut state = turn(puzzle.name);
         state.act(Action::Puzzle(PuzzleAction::ShowSolution));
         state.act(Action::Play);
-        while state.player.is_playing() {
+        while state.player().is_playing() {
             state.reduce(Action::Frame(0.1, 600));
         }
         assert!(matches!(verdict(&state), Verdict::Solved(_)), "{}", puzzle.name);
-        assert_eq!((state.solved_puzzle(), moves(&open(&state.address()))), (None, 0));
+        assert_eq!((state.solved_puzzle(), moves(&open(&state.location().address()))), (None, 0));
     }
 }
 
@@ -178,10 +179,10 @@ fn cheap_tricks_are_refused_and_do_not_count_in_a_link() {
         let (mut state, command) = (turn(name), trick.command().unwrap());
         state.act(Action::Command(command.clone()));
         assert!(state.notice.as_ref().unwrap().text(&state.texts).contains(told), "{name}");
-        assert!(state.timeline.commands().is_empty());
+        assert!(state.timeline().commands().is_empty());
 
-        state.timeline.command(command).unwrap();
-        assert_eq!(verdict(&open(&state.address())), Verdict::Missed(Miss::Forbidden));
+        state.playback.timeline.command(command).unwrap();
+        assert_eq!(verdict(&open(&state.location().address())), Verdict::Missed(Miss::Forbidden));
     }
 }
 
@@ -205,7 +206,7 @@ fn a_partition_costs_its_links_and_an_attempt_survives_a_reload() {
     state.act(Action::Time(TimeAction::Undo));
     state.act(Action::Partition("1,2 | 3,4 | 5".into()));
 
-    let mut reloaded = open(&state.address());
+    let mut reloaded = open(&state.location().address());
     run(&mut reloaded);
     assert_eq!((reloaded.solved_puzzle(), moves(&reloaded)), (Some("puzzle-stop-all-writes"), 8));
 }
@@ -214,7 +215,7 @@ fn a_partition_costs_its_links_and_an_attempt_survives_a_reload() {
 fn a_run_waits_when_a_client_has_its_answer() {
     let mut state = turn("puzzle-lose-a-write");
     state.act(Action::Play);
-    while state.player.is_playing() {
+    while state.player().is_playing() {
         state.reduce(Action::Frame(0.1, 600));
     }
     follow(&mut state, &[Kill(3), Kill(2), Kill(1), Restart(1), Restart(2)]);

@@ -43,8 +43,8 @@ fn shows_stop(state: &State) -> (bool, bool) {
 }
 
 fn step_seconds(state: &mut State, seconds: u64) {
-    let end = state.view.at.0 + seconds * 1_000_000;
-    while state.view.at.0 < end {
+    let end = state.view().at.0 + seconds * 1_000_000;
+    while state.view().at.0 < end {
         state.reduce(Action::Step);
     }
 }
@@ -62,7 +62,7 @@ fn a_picture_holds_until_the_next_passage_begins() {
         state.reduce(Action::PreviousScenarioStep);
     }
 
-    state.reduce(Action::Seek(state.timeline.frontier() - 5));
+    state.reduce(Action::Seek(state.timeline().frontier() - 5));
     assert_eq!(shown(&state), (View::Tree, false));
     state.reduce(Action::Reset);
     assert_eq!(shown(&state), (View::Logs, false));
@@ -173,11 +173,11 @@ fn in_free_mode_and_after_a_lesson_the_last_seconds_are_recent() {
 
         state.reduce(Action::Command(Command::Kill { server: ServerId(3) }));
         step_seconds(&mut state, 1);
-        let soon = state.timeline.moment();
+        let soon = state.timeline().moment();
         assert_eq!(shows_stop(&state), (true, true), "{address}");
         step_seconds(&mut state, 5);
         assert_eq!(shows_stop(&state), (false, false), "{address}");
-        assert!(state.time.scene.earlier.len() <= 5);
+        assert!(state.scene.earlier.len() <= 5);
 
         state.reduce(Action::Seek(soon));
         assert_eq!(shows_stop(&state), (true, true), "{address}");
@@ -199,7 +199,7 @@ fn the_end_of_every_passage_can_be_read_everywhere() {
     for name in scenarios::names() {
         let mut state = State::at_start_of(name, Lang::En);
         let languages = [Lang::En, Lang::Zh].map(|lang| Texts::about(lang, state.spec().protocol));
-        assert!(state.show_of(0).is_some(), "{name} chooses no picture");
+        assert!(state.mode.lesson().unwrap().show_of(0).is_some(), "{name} chooses no picture");
 
         let mut passage = 0;
         while state.finish_passage() {

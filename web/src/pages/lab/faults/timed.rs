@@ -17,14 +17,15 @@ const SKIP_SECONDS: u32 = 10;
 
 /// The form for any fault, and the scheduled ones.
 pub fn panel(state: &State, send: &Dispatch) -> Html {
-    if !state.takes_timed_faults() {
+    if !state.mode.takes_timed_faults(&state.playback) {
         return html! {};
     }
 
     let (lab, locations) = (Lab { texts: state.texts.clone(), send: send.clone() }, locations(state));
     let mut subjects: Vec<Subject> = locations.iter().cloned().map(Subject::Location).collect();
-    subjects.extend(state.deployment().map(|_| Subject::Load));
-    subjects.extend(state.view.clients.iter().filter(|client| !client.ended).map(|client| Subject::Client(client.id)));
+    subjects.extend(state.playback.deployment().map(|_| Subject::Load));
+    subjects
+        .extend(state.view().clients.iter().filter(|client| !client.ended).map(|client| Subject::Client(client.id)));
 
     let skip = Callback::from(|seconds| Action::Time(TimeAction::Skip(seconds)));
     html! {
@@ -39,7 +40,9 @@ pub fn panel(state: &State, send: &Dispatch) -> Html {
 
 /// The form and the scheduled faults of what was clicked.
 pub fn menu(state: &State, target: Target) -> Html {
-    let Some(subject) = subject(state, target).filter(|_| state.takes_timed_faults()) else { return html! {} };
+    let Some(subject) = subject(state, target).filter(|_| state.mode.takes_timed_faults(&state.playback)) else {
+        return html! {};
+    };
     let own =
         scheduled(state, &|fault| matches!(&subject, Subject::Location(at) if fault.failure.locations().contains(at)));
     let form = html! { <TimedFaultForm subjects={vec![subject]} locations={locations(state)}/> };
@@ -58,9 +61,9 @@ pub fn menu(state: &State, target: Target) -> Html {
 
 /// The buttons of a run that has a deployment or timed faults.
 pub fn bar(state: &State) -> Html {
-    let (texts, count) = (&state.texts, state.timed_faults().len());
-    let is_timed = state.deployment().is_some() || count > 0;
-    let deployment = state.deployment().filter(|_| !state.is_embedded && !state.stage_mode);
+    let (texts, count) = (&state.texts, state.playback.timed_faults().len());
+    let is_timed = state.playback.deployment().is_some() || count > 0;
+    let deployment = state.playback.deployment().filter(|_| !state.layout.is_embedded && !state.layout.is_classroom);
 
     html! {
         <>
@@ -74,7 +77,7 @@ pub fn bar(state: &State) -> Html {
                     { texts.t(Key::TimedDeployment) }
                 </a>
             }
-            if count > 0 && state.has_panels() {
+            if count > 0 && state.layout.has_panels(&state.mode) {
                 <Button class="ghost fault-count" label={texts.fill(Key::TimedCount, &[("n", &count)])}
                     title={texts.t(Key::TimedList)} action={Action::Show(Panel::Faults)}/>
             }
@@ -85,7 +88,7 @@ pub fn bar(state: &State) -> Html {
 /// The site that was clicked.
 pub fn site(state: &State, target: Target) -> Option<Location> {
     let Target::Site(index) = target else { return None };
-    Some(Location::Site(state.deployment()?.sites.get(index)?.name.clone()))
+    Some(Location::Site(state.playback.deployment()?.sites.get(index)?.name.clone()))
 }
 
 fn subject(state: &State, target: Target) -> Option<Subject> {
@@ -94,20 +97,20 @@ fn subject(state: &State, target: Target) -> Option<Subject> {
         Target::Site(_) => site(state, target).map(Subject::Location),
         Target::Link(one, other) => Some(Subject::Link([one, other].map(Location::Server))),
         Target::Client(id) => {
-            state.view.clients.iter().any(|client| client.id == id && !client.ended).then_some(Subject::Client(id))
+            state.view().clients.iter().any(|client| client.id == id && !client.ended).then_some(Subject::Client(id))
         }
         Target::Message(_) => None,
     }
 }
 
 fn locations(state: &State) -> Vec<Location> {
-    let sites = state.deployment().into_iter().flat_map(|deployment| &deployment.sites);
+    let sites = state.playback.deployment().into_iter().flat_map(|deployment| &deployment.sites);
     let sites = sites.map(|site| Location::Site(site.name.clone()));
-    state.servers().into_iter().map(Location::Server).chain(sites).collect()
+    state.playback.servers().into_iter().map(Location::Server).chain(sites).collect()
 }
 
 fn scheduled(state: &State, is_listed: &dyn Fn(&ScheduledFault) -> bool) -> Html {
-    let listed = state.timed_faults().iter().enumerate().filter(|(_, fault)| is_listed(fault));
+    let listed = state.playback.timed_faults().iter().enumerate().filter(|(_, fault)| is_listed(fault));
     html! {
         <ul class="scheduled-faults" aria-label={state.texts.t(Key::TimedList)}>
             { for listed.map(|(index, fault)| row(state, index, fault)) }
@@ -116,7 +119,7 @@ fn scheduled(state: &State, is_listed: &dyn Fn(&ScheduledFault) -> bool) -> Html
 }
 
 fn row(state: &State, index: usize, fault: &ScheduledFault) -> Html {
-    let (texts, has_begun) = (&state.texts, fault.begins <= state.view.at);
+    let (texts, has_begun) = (&state.texts, fault.begins <= state.view().at);
     let [begins, ends] = [fault.begins, fault.ends.unwrap_or(fault.begins)].map(|at| texts.duration(at.0));
     let key = match fault.ends {
         _ if fault.failure.is_momentary() => Key::TimedAt,

@@ -10,7 +10,7 @@ use zebu_lab_model::puzzle::ladder::{HINTS, Puzzle};
 use zebu_lab_model::puzzle::referee::{Miss, Referee, Verdict};
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::puzzle::Help;
-use zebu_lab_model::state::question::{Answer, current_answer};
+use zebu_lab_model::state::question::Answer;
 use zebu_lab_model::texts::Key;
 use zebu_lab_model::texts::puzzles::{fault_names, move_name};
 
@@ -35,7 +35,7 @@ pub fn band(state: &State, referee: &Referee) -> Html {
                 <p class="puzzle-moves" data-testid="moves">
                     <b>{ t.fill(Key::PuzzleMoves, &[("n", &referee.moves.len())]) }</b>
                     // The number would give some solutions away.
-                    if let Some(puzzle) = referee.puzzle.filter(|_| is_solved || state.attempt().hints > 0) {
+                    if let Some(puzzle) = referee.puzzle.filter(|_| is_solved || state.mode.attempt().hints > 0) {
                         { " · " }{ t.fill(Key::PuzzleFewest, &[("n", &puzzle.fewest_moves())]) }
                     }
                 </p>
@@ -48,7 +48,7 @@ pub fn band(state: &State, referee: &Referee) -> Html {
 fn caption(state: &State) -> Html {
     let (testid, text) = match state.passage().and_then(|passage| passage.note()) {
         Some(note) => ("note", state.texts.own(note)),
-        None => ("caption", state.words().text),
+        None => ("caption", state.narrator().caption().text),
     };
     html! { <p class="puzzle-caption" data-testid={testid}><TextWithTerms {text}/></p> }
 }
@@ -56,7 +56,7 @@ fn caption(state: &State) -> Html {
 fn success(state: &State, referee: &Referee) -> Html {
     let t = &state.texts;
     let heading = match referee.puzzle.map(Puzzle::fewest_moves).map(|fewest| referee.moves.len().cmp(&fewest)) {
-        _ if state.attempt().is_demonstration => t.t(Key::PuzzleSolvedKnown),
+        _ if state.mode.attempt().is_demonstration => t.t(Key::PuzzleSolvedKnown),
         Some(Ordering::Less) => t.t(Key::PuzzleSolvedRecord),
         Some(Ordering::Equal) => t.t(Key::PuzzleSolvedBest),
         Some(Ordering::Greater) | None => t.t(Key::PuzzleSolved),
@@ -80,14 +80,14 @@ fn failure(state: &State, referee: &Referee, miss: Miss) -> Html {
 
 fn help(state: &State, referee: &Referee) -> Html {
     let t = &state.texts;
-    let (heading, text) = match (state.attempt().help, referee.puzzle, referee.progress(state.view.at)) {
+    let (heading, text) = match (state.mode.attempt().help, referee.puzzle, referee.progress(state.view().at)) {
         (Help::Solution, Some(_), _) if !state.player().is_playing() => {
             (t.t(Key::PuzzleWatch), t.own(&referee.challenge.proof))
         }
         (Help::Solution, ..) => (t.t(Key::PuzzleKnown), t.own(&referee.challenge.proof)),
         (.., Some((held, needed))) => (t.fill(Key::PuzzleHolding, &[("n", &held), ("all", &needed)]), String::new()),
         (Help::Hint, Some(puzzle), _) => {
-            let number = state.attempt().hints.saturating_sub(1) % HINTS + 1;
+            let number = state.mode.attempt().hints.saturating_sub(1) % HINTS + 1;
             let heading = t.fill(Key::PuzzleHintNumber, &[("n", &number), ("all", &HINTS)]);
             (heading, t.named(&puzzle.key_of(&format!("hint.{number}"))))
         }
@@ -98,14 +98,14 @@ fn help(state: &State, referee: &Referee) -> Html {
         (Help::Nothing | Help::Hint, ..) => return introduction(state, referee),
     };
 
-    let class = (state.attempt().help == Help::Solution).then_some("proof");
+    let class = (state.mode.attempt().help == Help::Solution).then_some("proof");
     html! { <p {class}><b>{ heading }</b>{ " " }{ text }</p> }
 }
 
 /// The answer to the question before the puzzle, or else the rules. A skipped question gives nothing away.
 fn introduction(state: &State, referee: &Referee) -> Html {
     let t = &state.texts;
-    if let Some(answer) = current_answer(state).filter(Answer::was_given) {
+    if let Some(answer) = state.answer().filter(Answer::was_given) {
         return answer_card(t, &answer);
     }
 
@@ -114,7 +114,7 @@ fn introduction(state: &State, referee: &Referee) -> Html {
 }
 
 fn buttons(state: &State, referee: &Referee, is_solved: bool) -> Html {
-    let (t, is_own) = (&state.texts, !state.attempt().is_demonstration);
+    let (t, is_own) = (&state.texts, !state.mode.attempt().is_demonstration);
     let is_missed = matches!(referee.verdict, Verdict::Missed(_));
     html! {
         <>

@@ -7,6 +7,7 @@ use zebu_lab_model::action::{Action, Target};
 use zebu_lab_model::puzzle::ladder::LADDER;
 use zebu_lab_model::puzzle::referee::{Referee, Verdict};
 use zebu_lab_model::state::State;
+use zebu_lab_model::state::puzzle::offered_moves;
 use zebu_lab_model::texts::Key;
 use zebu_lab_model::texts::puzzles::{fault_names, move_name};
 
@@ -15,7 +16,7 @@ pub fn time_buttons(state: &State, referee: &Referee) -> Html {
     let t = &state.texts;
     let place =
         referee.puzzle.map(|puzzle| t.fill(Key::PuzzlePlace, &[("n", &puzzle.number()), ("all", &LADDER.len())]));
-    let onward = state.onward().filter(|_| matches!(referee.verdict, Verdict::Solved(_)));
+    let onward = state.navigation.onward(&state.mode).filter(|_| matches!(referee.verdict, Verdict::Solved(_)));
     let run = if state.player().is_playing() { t.t(Key::PuzzleHalt) } else { t.t(Key::PuzzleRun) };
 
     html! {
@@ -34,9 +35,9 @@ pub fn time_buttons(state: &State, referee: &Referee) -> Html {
 
 /// The content of a menu in a built-in puzzle.
 pub fn menu(state: &State, target: Target) -> Option<Html> {
-    let (t, commands) = (&state.texts, state.offered_moves(target)?);
+    let (t, commands) = (&state.texts, offered_moves(&state.playback, target)?);
     if commands.is_empty() {
-        let faults = fault_names(t, &state.referee()?.challenge.allowed);
+        let faults = fault_names(t, &state.playback.referee()?.challenge.allowed);
         return Some(html! { <p class="menu-why">{ t.fill(Key::PuzzleNoMove, &[("faults", &faults)]) }</p> });
     }
 

@@ -24,7 +24,7 @@ pub fn view(state: &State, glides: bool, read: Option<Html>, problem: Option<Htm
         let at = drawing.place_of(&TreeAction::Open(options.opened.clone()).into());
         let at = at.map_or(point(0.5, 0.5), |at| point(at.x / drawing.size.0, at.y / drawing.size.1));
         let (key, is_real) = (details.path.clone(), state.live().is_some());
-        html! { <Popover {key} {details} {at} clients={senders(state)} free={state.free_client()} {is_real} {read}/> }
+        html! { <Popover {key} {details} {at} clients={senders(state)} free={state.playback.free_client()} {is_real} {read}/> }
     });
 
     html! {
@@ -45,8 +45,8 @@ fn senders(state: &State) -> Vec<ClientId> {
         return Vec::new();
     }
     let awake = |is_busy: bool| {
-        let clients = state.view.clients.iter().filter(|client| !client.ended && !client.paused);
+        let clients = state.view().clients.iter().filter(|client| !client.ended && !client.paused);
         clients.filter(move |client| (client.recipe.is_some() || client.cut) == is_busy).map(|client| client.id)
     };
-    awake(false).chain([state.free_client()]).chain(awake(true)).collect()
+    awake(false).chain([state.playback.free_client()]).chain(awake(true)).collect()
 }

@@ -30,7 +30,7 @@ fn the_messages_of_a_sale_have_everyday_words() {
     let (mut state, mut seen) = (State::at_start_of("a-majority", Lang::En), Vec::new());
     while state.timeline().driver().outcome().is_none() {
         state.reduce(Action::Step);
-        for message in super::messages(state.in_flight(), &state.view, &state.texts) {
+        for message in super::messages(state.playback.in_flight(), state.view(), &state.texts) {
             if let Some(name) = message.name
                 && !seen.contains(&name)
             {

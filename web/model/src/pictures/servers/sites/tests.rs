@@ -17,7 +17,7 @@ fn run(deployment: Deployment, faults: &[&str]) -> State {
         State::after(Action::Route(faults.iter().fold(link, |link, fault| format!("{link}&{fault},after:3000"))));
 
     state.reduce(Action::Seek(state.timeline().history().moment_at(Instant(4_000_000))));
-    assert!(state.deployment().is_some() && state.notice.is_none());
+    assert!(state.playback.deployment().is_some() && state.notice.is_none());
     state
 }
 
@@ -69,7 +69,7 @@ fn each_size_of_deployment_is_legible_with_each_server_in_its_site() {
 #[test]
 fn two_of_three_voters_are_no_quorum_without_the_heavy_one() {
     let mut state = run(weighted(), &["crash=server:255"]);
-    assert_eq!(state.words().text, "No writes: without server 255, the others are no quorum.");
+    assert_eq!(state.narrator().caption().text, "No writes: without server 255, the others are no quorum.");
     for expected in ["2 of 3 voters: no quorum", "group 1 · weight 3", "zk4", "6 of 6 clients not connected"] {
         assert!(shown(&state, View::Servers).contains(expected), "{}", shown(&state, View::Servers));
     }
@@ -94,7 +94,7 @@ fn the_heavy_voter_is_a_quorum_alone() {
 fn one_of_two_voters_is_no_majority() {
     let state = run(spread(2, 2), &["crash=server:0"]);
     assert!(shown(&state, View::Servers).contains("1 of 2 servers: no majority"));
-    assert_eq!(state.words().text, "No writes: without server 0, the others are no quorum.");
+    assert_eq!(state.narrator().caption().text, "No writes: without server 0, the others are no quorum.");
 }
 
 #[test]

@@ -1,0 +1,98 @@
+//! Chooses the view, and passes actions to the view "One message".
+
+use crate::action::view_options::ViewAction;
+use crate::action::{Action, View};
+use crate::state::State;
+use crate::state::effect::Effect;
+use crate::state::following::Following;
+use crate::state::following::viewpoint::Viewpoint;
+use crate::state::notice::Notice;
+use crate::state::playback::Playback;
+use crate::state::reading::Reading;
+use crate::texts::Key;
+use zebu_core::id::ServerId;
+
+impl State {
+    pub(super) fn choose_view(&mut self, choice: ViewAction) {
+        let answers = matches!(choice, ViewAction::Answer(..));
+        if matches!(choice, ViewAction::Show(_) | ViewAction::Tree(_)) {
+            self.menu = None;
+        }
+        self.view_options.choose(choice);
+        self.following.refresh(&self.playback, Viewpoint::new(&self.mode, &self.view_options, &self.texts));
+
+        if answers && self.question().is_some() {
+            self.start_passage();
+        }
+    }
+
+    pub(super) fn show_view(&mut self, view: View) {
+        self.choose_view(ViewAction::Show(view));
+    }
+
+    /// A passage plays by itself, unless its messages are followed one by one.
+    pub(super) fn start_passage(&mut self) {
+        if self.is_following() { self.next_reaction() } else { self.playback.play() }
+    }
+
+    /// Opens the view as an address asks.
+    pub(super) fn follow_as(&mut self, you: Option<ServerId>) {
+        let known = you.filter(|id| self.playback.servers().contains(id));
+        if self.mode.can_follow(&self.playback) {
+            self.pause();
+            self.show_view(View::OneMessage);
+            self.choose_view(ViewAction::TakePlace(known));
+        }
+        if known != you {
+            self.notify(Notice::new(Key::ErrorNoSuchServer));
+        }
+    }
+
+    /// Takes the actions that have another meaning in this view. Returns whether it has.
+    pub(super) fn reduce_following(&mut self, action: &Action) -> bool {
+        let is_free = self.scenario().is_none();
+        match action {
+            Action::NextMessage if self.mode.can_follow(&self.playback) => {
+                self.show_view(View::OneMessage);
+                self.pause();
+                self.next_reaction();
+            }
+            _ if !self.is_following() => return false,
+            Action::NextScenarioStep if is_free || self.reading().is_some_and(Reading::is_within_passage) => {
+                self.pause();
+                self.next_reaction();
+            }
+            // The reaction that has ended the last passage has been read.
+            Action::Play | Action::Toggle if self.passage().is_some_and(|passage| passage.next.is_some()) => {
+                self.playback.play();
+                self.next_reaction();
+            }
+            Action::PreviousScenarioStep => return self.move_following(Following::previous_reaction) || is_free,
+            Action::Decide(choice) => {
+                self.move_following(|following, playback, viewpoint| following.decide(playback, viewpoint, *choice));
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    fn next_reaction(&mut self) {
+        self.move_following(|following, playback, viewpoint| Some(following.next_reaction(playback, viewpoint)));
+    }
+
+    /// With reduced motion, a message arrives without travelling.
+    pub fn skip_travel(&mut self) {
+        self.move_following(|following, playback, viewpoint| Some(following.skip_travel(playback, viewpoint)));
+    }
+
+    /// Lends the run to the part that follows messages, and does what it asks for. Returns whether it has acted.
+    pub(super) fn move_following(
+        &mut self,
+        act: impl FnOnce(&mut Following, &mut Playback, Viewpoint<'_>) -> Option<Vec<Effect>>,
+    ) -> bool {
+        let viewpoint = Viewpoint::new(&self.mode, &self.view_options, &self.texts);
+        let Some(effects) = act(&mut self.following, &mut self.playback, viewpoint) else { return false };
+        self.apply(effects);
+        true
+    }
+}

@@ -1,0 +1,152 @@
+//! Turns the pages of a lesson, and passes actions to a puzzle.
+
+use crate::action::{Dialog, PuzzleAction};
+use crate::history::run_until::Goal;
+use crate::puzzle::ladder::SolutionStep;
+use crate::state::State;
+use crate::state::lesson::Guide;
+use crate::state::navigation::Onward;
+use crate::state::puzzle::{self, Help};
+use crate::state::reading::{NextPage, Reading};
+use zebu_core::scenario::Setup;
+
+impl State {
+    pub(super) fn next_scenario_step(&mut self) {
+        let Some(reading) = self.reading() else { return };
+        match reading.next_page() {
+            NextPage::Stay => {}
+            NextPage::Move(effect) => self.apply([effect]),
+            NextPage::ShowQuestion => self.mode.set_read(Some(self.playback.timeline.moment())),
+            NextPage::StartPassage => self.start_passage(),
+            NextPage::Leave => self.go_onward(),
+        }
+    }
+
+    pub(super) fn previous_scenario_step(&mut self) {
+        if self.reading().is_some_and(Reading::is_interrupted) {
+            self.back_to_lesson();
+        } else {
+            self.rewind_passage();
+        }
+    }
+
+    /// To the start of this passage; from there, to the one before.
+    fn rewind_passage(&mut self) {
+        self.pause();
+        self.mode.set_read(None);
+
+        let now = self.playback.timeline.moment();
+        match self.playback.timeline.scenario_steps().iter().copied().rfind(|start| *start < now) {
+            Some(start) => self.seek(start),
+            None => {
+                self.seek(0);
+                self.lead_in();
+            }
+        }
+    }
+
+    /// Goes to the start of the passage that was interrupted. What the user did stays on its own branch.
+    pub(super) fn back_to_lesson(&mut self) {
+        let Some(open) = self.mode.lesson() else { return };
+        if !open.is_interrupted(&self.playback) {
+            return;
+        }
+        if open.fails_in_another_world(&self.playback) {
+            return self.begin_lesson(open.lesson.clone());
+        }
+
+        self.stop_run();
+        self.menu = None;
+        self.notice = None;
+        self.lasso = false;
+
+        self.playback.timeline.undo_from(0);
+        self.seek(self.playback.timeline.moment());
+        if self.passage().is_some_and(|passage| passage.next.is_none() && passage.seen.is_none()) {
+            self.previous_scenario_step();
+        }
+    }
+
+    /// So a presenter's remote goes through a whole path. An embedded lesson stays, and so does an open challenge.
+    pub(super) fn go_onward(&mut self) {
+        let is_open = self.mode.has_challenge() && !self.playback.is_solved();
+        if self.layout.is_embedded || is_open {
+            return;
+        }
+        let Some(onward) = self.navigation.onward(&self.mode) else { return };
+
+        self.mode.set_guide(Guide::Off);
+        match onward {
+            Onward::Lesson(name) | Onward::Chapter(name) => self.choose_scenario(name.into()),
+            Onward::Course(page) => self.set_dialog(Some(Dialog::Course(page))),
+        }
+    }
+
+    pub(super) fn reduce_puzzle(&mut self, action: PuzzleAction) {
+        match action {
+            PuzzleAction::Hint => {
+                if let Some(attempt) = self.mode.attempt_mut() {
+                    attempt.ask_for_hint();
+                }
+            }
+            PuzzleAction::TryAgain => self.begin_attempt(self.playback.setup.clone()),
+            PuzzleAction::ShowSolution => self.show_solution(),
+            PuzzleAction::Replay => self.replay_attempt(),
+        }
+    }
+
+    /// Goes to the next event with a caption, or to the verdict.
+    pub(super) fn next_event(&mut self) {
+        self.menu = None;
+        self.until(Goal::Caption);
+    }
+
+    fn begin_attempt(&mut self, setup: Setup) {
+        let next = self.mode.attempt().again();
+        self.begin(setup, self.mode.lesson_to_repeat());
+        if let Some(attempt) = self.mode.attempt_mut() {
+            *attempt = next;
+        }
+        self.run_to_end();
+    }
+
+    fn show_solution(&mut self) {
+        let puzzle = self.playback.referee().and_then(|referee| referee.puzzle);
+        // The solution is known for the file's own seed and settings.
+        if let Some((puzzle, setup)) = puzzle.zip(self.scenario().map(|scenario| scenario.setup().clone())) {
+            self.begin_attempt(setup);
+            self.arrive();
+            for step in puzzle.solution {
+                self.take_step(*step);
+            }
+
+            if let Some(attempt) = self.mode.attempt_mut() {
+                attempt.is_demonstration = true;
+            }
+            self.replay_attempt();
+            // Some solutions are over before their description can be read.
+            self.pause();
+        }
+
+        if let Some(attempt) = self.mode.attempt_mut() {
+            attempt.help = Help::Solution;
+        }
+    }
+
+    fn take_step(&mut self, step: SolutionStep) {
+        if let Some(command) = step.command() {
+            self.command(command);
+        }
+        while puzzle::is_waiting(step, &self.playback) {
+            self.next_event();
+            self.arrive();
+        }
+    }
+
+    fn replay_attempt(&mut self) {
+        if let Some(attempt) = self.mode.attempt_mut() {
+            let effects = attempt.replay(&self.playback);
+            self.apply(effects);
+        }
+    }
+}

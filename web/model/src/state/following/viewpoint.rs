@@ -1,0 +1,79 @@
+//! Whose reactions are followed, and from when on.
+
+use crate::action::View;
+use crate::action::view_options::ViewOptions;
+use crate::follow::Followed;
+use crate::follow::reaction::{Change, Reaction};
+use crate::follow::wording::Wording;
+use crate::state::mode::Mode;
+use crate::state::playback::Playback;
+use crate::texts::Texts;
+use zebu_core::id::ServerId;
+use zebu_core::typed::view::Place;
+
+/// The lesson and the user's choices, as far as they decide what is followed.
+#[derive(Clone, Copy)]
+pub struct Viewpoint<'a> {
+    pub(super) mode: &'a Mode,
+    options: &'a ViewOptions,
+    texts: &'a Texts,
+}
+
+impl<'a> Viewpoint<'a> {
+    pub(in crate::state) fn new(mode: &'a Mode, options: &'a ViewOptions, texts: &'a Texts) -> Viewpoint<'a> {
+        Viewpoint { mode, options, texts }
+    }
+
+    pub(in crate::state) fn is_following(self) -> bool {
+        self.options.view == View::OneMessage
+    }
+
+    pub(super) fn wording(self, playback: &'a Playback) -> Wording<'a> {
+        Wording { texts: self.texts, view: &playback.view }
+    }
+
+    /// Whether a student can take a server's place. With a broken rule or with weights, the listed rules don't hold.
+    pub(super) fn offers_your_turn(self, playback: &Playback) -> bool {
+        let world = playback.timeline.world();
+        let is_plain = world.simulation().is_some_and(|world| world.bug().is_none()) && !self.texts.is_weighted;
+        self.mode.can_follow(playback) && is_plain && world.spec().broken.is_none()
+    }
+
+    /// The server whose place the student has taken. An exercise gives one for each passage.
+    pub fn you(self, playback: &Playback) -> Option<ServerId> {
+        let Some((_, places)) = self.mode.lesson().and_then(|open| open.exercise.as_ref()) else {
+            return self.options.you;
+        };
+        let (step, _) = playback.timeline.driver().current_step()?;
+        let earlier = self.mode.scenario()?.steps()[..step].iter().filter(|step| step.note.is_some());
+        places.get(earlier.count()).copied()
+    }
+
+    /// The servers whose place a student can take.
+    pub fn places_to_take(self, playback: &Playback) -> Vec<ServerId> {
+        if self.offers_your_turn(playback) && self.mode.exercise().is_none() { playback.servers() } else { Vec::new() }
+    }
+
+    /// In a server's place, the student sees what happens to that server, to clients, and to all.
+    pub(super) fn reaction_at(self, playback: &Playback, moment: u64) -> Option<Reaction> {
+        let concerns = |reaction: &Reaction, you: ServerId| {
+            reaction.is_at(you)
+                || matches!(reaction.place, Place::Client(_))
+                || matches!(reaction.change, Change::Other(_))
+        };
+        let reaction = Reaction::at(&playback.timeline, moment)?;
+        self.you(playback).is_none_or(|you| concerns(&reaction, you)).then_some(reaction)
+    }
+
+    pub(super) fn followed(self, playback: &Playback, reaction: Reaction) -> Followed {
+        Followed::new(reaction, &playback.timeline, self.start_of_story(playback))
+    }
+
+    /// What has prepared a lesson is not followed.
+    pub(super) fn start_of_story(self, playback: &Playback) -> u64 {
+        let has_lead_in =
+            self.mode.scenario().and_then(|run| run.steps().first()).is_some_and(|step| step.note.is_none());
+        let first_passage = playback.timeline.scenario_steps().iter().copied().find(|start| *start > 0);
+        if has_lead_in && self.mode.lesson_follows() { first_passage.unwrap_or(playback.timeline.moment()) } else { 0 }
+    }
+}

@@ -1,0 +1,66 @@
+//! The pages of a lesson.
+
+use crate::action::Action;
+use crate::action::view_options::ViewAction;
+use crate::lessons::scenarios;
+use crate::state::State;
+use crate::state::lesson::EMBEDDED;
+use crate::texts::Lang;
+
+const FRAME: f64 = 0.05;
+
+/// A lesson as it opens.
+fn open(name: &str) -> State {
+    let mut state = State::new(Lang::En);
+    state.reduce(Action::Scenario(name.into()));
+    while state.goal().is_some() {
+        state.reduce(Action::Frame(FRAME, 60));
+    }
+    state
+}
+
+#[test]
+fn a_lesson_asks_shows_and_sums_up() {
+    let mut state = State::new(Lang::En);
+    state.reduce(Action::Scenario(EMBEDDED.into()));
+    let mut asked = 0;
+    for number in 1.. {
+        let passage = state.passage().unwrap();
+        assert_eq!((passage.number, passage.next.is_some()), (number, true));
+        assert_eq!(passage.seen.is_some(), number > 1);
+        if state.reading().unwrap().has_another_page() {
+            state.reduce(Action::NextScenarioStep);
+        }
+        match state.question().map(|(step, _)| step) {
+            Some(step) => {
+                asked += 1;
+                state.reduce(Action::View(ViewAction::Answer(EMBEDDED.into(), step, 0)));
+            }
+            None => {
+                state.reduce(Action::NextScenarioStep);
+            }
+        }
+        assert!(state.player().is_playing(), "an answer or Next starts the passage");
+        assert!(state.passage().is_some_and(|p| p.next.is_none() && p.seen.is_none()), "now only captions");
+        state.reduce(Action::Frame(0.05, 60));
+        state.reduce(Action::NextScenarioStep);
+        assert!(!state.player().is_playing(), "Next completes it at once");
+        if state.timeline().driver().outcome().is_some() {
+            break;
+        }
+    }
+    assert!(asked > 0);
+    assert!(state.passage().is_some_and(|p| p.seen.is_some() && p.number == p.count));
+    state.reduce(Action::PreviousScenarioStep);
+    assert!(state.passage().is_some_and(|p| p.next.is_some() && p.number == p.count));
+}
+
+#[test]
+fn every_lesson_begins_with_servers_that_run_or_says_what_to_do() {
+    for scenario in scenarios::all() {
+        let state = open(scenario.name());
+        let up = state.view().servers.iter().any(|s| s.state != zebu_core::typed::view::DisplayState::Down);
+        assert!(up || state.pause_to_read().is_some(), "{}", scenario.name());
+        assert!(state.passage().is_some_and(|p| p.next.is_some() && p.number == 1), "{}", scenario.name());
+    }
+}

@@ -1,0 +1,200 @@
+//! Answers the questions of the page, by handing each to the parts that it is about.
+
+use crate::action::Panel;
+use crate::history::playback::player::Player;
+use crate::history::run_until::Goal;
+use crate::history::timeline::Timeline;
+use crate::live::lookups;
+use crate::pictures::Scene;
+use crate::state::following::viewpoint::Viewpoint;
+use crate::state::following::your_turn::Turn;
+use crate::state::lesson_text::{self, ScenarioText};
+use crate::state::live::Live;
+use crate::state::location::Location;
+use crate::state::narration::Narrator;
+use crate::state::reading::{Passage, Pause, Reading};
+use crate::state::{State, layout, question, saving, scene};
+use std::rc::Rc;
+use zebu_core::scenario::{Question, Run};
+use zebu_core::shrink::Search;
+use zebu_core::sim::WorldSpec;
+use zebu_core::typed::trace::TraceRecord;
+use zebu_core::typed::view::WorldView;
+use zebu_live::health::Health;
+use zebu_live::znodes::Details;
+use zebu_scenario_file::saved_run::SavedRun;
+
+impl State {
+    /// The run.
+    pub fn timeline(&self) -> &Timeline {
+        &self.playback.timeline
+    }
+
+    pub fn player(&self) -> &Player {
+        &self.playback.player
+    }
+
+    pub fn spec(&self) -> &WorldSpec {
+        self.playback.setup.spec()
+    }
+
+    /// The world at the moment that is shown.
+    pub fn view(&self) -> &Rc<WorldView> {
+        &self.playback.view
+    }
+
+    pub fn scenario(&self) -> Option<&Run> {
+        self.mode.scenario()
+    }
+
+    pub fn live(&self) -> Option<&Live> {
+        self.mode.live()
+    }
+
+    /// The goal that the run is on its way to.
+    pub fn goal(&self) -> Option<&Goal> {
+        self.time.goal()
+    }
+
+    /// How many runs a search has tried, while it goes on.
+    pub fn searching(&self) -> Option<u32> {
+        self.search.as_ref().map(Search::tried)
+    }
+
+    /// This moment, for a picture.
+    pub fn scene(&self) -> Scene<'_> {
+        let timeline = self.timeline();
+        let events = scene::events_up_to(timeline, timeline.moment());
+
+        Scene {
+            world: timeline.world(),
+            view: self.view(),
+            mirror: self.playback.mirror(),
+            branches: self.live().and_then(Live::branches),
+            events,
+            recent: self.scene.recent(events),
+            before: self.scene.before(),
+            highlight: &self.view_options.highlight,
+            options: &self.view_options,
+            is_asking: self.reading().is_some_and(Reading::is_asking),
+            shows_replicas: self.layout.tools || scene::shows_replicas(self.mode.lesson(), self.view()),
+            focus: self.following.focus(&self.playback, self.viewpoint()),
+            selected: self.selected,
+            texts: &self.texts,
+            size: scene::layout_size(self.size),
+            smallest_type: scene::smallest_type(self.layout.is_classroom, self.size.0),
+        }
+    }
+
+    pub fn narrator(&self) -> Narrator<'_> {
+        Narrator { playback: &self.playback, mode: &self.mode, following: &self.following, texts: &self.texts }
+    }
+
+    pub fn location(&self) -> Location<'_> {
+        Location {
+            playback: &self.playback,
+            time: &self.time,
+            mode: &self.mode,
+            reading: self.reading(),
+            navigation: &self.navigation,
+            view_options: &self.view_options,
+            dialog: self.dialog,
+        }
+    }
+
+    /// Everything that makes this run, and where it stands.
+    pub fn run(&self) -> SavedRun {
+        saving::saved_run(&self.playback, &self.mode, &self.time, &self.view_options)
+    }
+
+    /// All records of this branch up to now.
+    pub fn records(&self) -> Vec<TraceRecord> {
+        saving::records(&self.playback, &self.mode)
+    }
+
+    pub fn viewpoint(&self) -> Viewpoint<'_> {
+        Viewpoint::new(&self.mode, &self.view_options, &self.texts)
+    }
+
+    pub fn is_following(&self) -> bool {
+        self.viewpoint().is_following()
+    }
+
+    /// The student's decision in a server's place.
+    pub fn turn(&self) -> Option<Turn> {
+        self.following.turn(&self.playback, self.viewpoint())
+    }
+
+    pub(super) fn reading(&self) -> Option<Reading<'_>> {
+        self.following.reading(&self.mode, &self.playback)
+    }
+
+    /// The passage at which the lesson stands.
+    pub fn passage(&self) -> Option<Passage<'_>> {
+        self.reading().map(Reading::passage)
+    }
+
+    /// The question of the next passage, once the answer to the last one has been read.
+    pub fn question(&self) -> Option<(usize, &Question)> {
+        self.reading()?.question()
+    }
+
+    /// The answer that the last passage has shown.
+    pub fn answer(&self) -> Option<question::Answer> {
+        question::current_answer(self.reading()?, &self.view_options, &self.texts)
+    }
+
+    /// The pause that ends by itself now, if there is one.
+    pub fn pause_to_read(&self) -> Option<Pause> {
+        if self.goal().is_some() || self.dialog.is_some() {
+            return None;
+        }
+        self.reading()?.pause(&self.texts, self.layout.is_classroom)
+    }
+
+    /// What the passage that plays or comes next will have shown at its end.
+    pub fn next_note(&self) -> Option<String> {
+        self.reading()?.next_note().map(|note| self.texts.own(note))
+    }
+
+    /// What the lesson says at this moment.
+    pub fn lesson_text(&self) -> Option<ScenarioText> {
+        let reading = self.reading()?;
+        let onward = self.navigation.onward(&self.mode);
+        let goes_on = self.pause_to_read().is_some();
+        Some(lesson_text::of_lesson(reading, &self.following, &self.view_options, &self.texts, onward, goes_on))
+    }
+
+    /// The name of the course's lesson, once it has been played to its end.
+    pub fn finished_lesson(&self) -> Option<&str> {
+        self.reading()?.finished_lesson()
+    }
+
+    /// The name of the puzzle, if it was solved here. Watching a solution doesn't count.
+    pub fn solved_puzzle(&self) -> Option<&str> {
+        if self.mode.attempt().has_solved(self.playback.referee()?) { self.mode.course_lesson() } else { None }
+    }
+
+    /// Whether this run has anything to show in a panel.
+    pub fn offers(&self, panel: Panel) -> bool {
+        layout::offers(panel, &self.mode, &self.playback)
+    }
+
+    pub fn shown_panels(&self) -> Vec<Panel> {
+        self.layout.shown_panels(&self.mode, &self.playback)
+    }
+
+    pub fn has_player(&self) -> bool {
+        layout::has_player(self.view_options.view, &self.mode, &self.playback)
+    }
+
+    /// The state of the real ensemble, while the page shows the present.
+    pub fn health(&self) -> Option<&Health> {
+        self.live()?.health(&self.playback)
+    }
+
+    /// What the servers have said about the open znode. `None` unless they can be asked.
+    pub fn znode_details(&self) -> Option<lookups::Answer<Details>> {
+        self.live()?.znode_details(&self.view_options.tree)
+    }
+}

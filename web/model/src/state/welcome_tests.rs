@@ -1,0 +1,98 @@
+//! The first screen.
+
+use crate::action::Action;
+use crate::state::State;
+use crate::state::welcome::{self, Situation, UNATTENDED, WRITER, ZNODE};
+use crate::texts::Lang;
+use zebu_core::id::ServerId;
+use zebu_core::sim::command::Command;
+
+const FRAME: f64 = 0.05;
+
+fn first_screen() -> State {
+    let mut state = State::new(Lang::En);
+    state.reduce(Action::Route(String::new()));
+    state
+}
+
+fn value(state: &State) -> Option<&str> {
+    Some(&state.playback.leader()?.tree.iter().find(|znode| znode.path == ZNODE)?.data)
+}
+
+/// Plays until the condition holds, for at most so many seconds. Returns whether it held.
+fn within(state: &mut State, seconds: f64, holds: impl Fn(&State) -> bool) -> bool {
+    (0..(seconds / FRAME) as usize).any(|_| {
+        state.reduce(Action::Frame(FRAME, 60));
+        state.look();
+        assert!(state.notice.is_none());
+        holds(state)
+    })
+}
+
+fn command(state: &mut State, command: Command) {
+    state.reduce(Action::Command(command));
+    state.look();
+}
+
+#[test]
+fn it_opens_elected_and_keeps_writing_through_a_follower() {
+    let mut state = first_screen();
+    assert_eq!((Situation::of(&state.playback), value(&state)), (Situation::Healthy, Some("23")));
+    assert_ne!(welcome::writer(&state.playback).unwrap().server, state.playback.leader().map(|leader| leader.id));
+    assert!(within(&mut state, 15.0, |state| value(state) == Some("26")));
+}
+
+#[test]
+fn writes_resume_soon_whenever_the_leader_is_stopped() {
+    for delay in 0..8 {
+        let mut state = first_screen();
+        within(&mut state, f64::from(delay) * 0.7, |_| false);
+        command(&mut state, Command::Kill { server: ServerId(5) });
+        assert_eq!(Situation::of(&state.playback), Situation::Electing);
+
+        let is_led = |state: &State| matches!(Situation::of(&state.playback), Situation::NewLeader(_));
+        assert!(!within(&mut state, 3.0, is_led), "{delay}: the votes must stay long enough to be read");
+        assert!(within(&mut state, 9.0, is_led), "{delay}");
+        let before = value(&state).unwrap().to_owned();
+        assert!(within(&mut state, 4.0, |state| value(state) != Some(&before)), "{delay}");
+        assert!(state.mode.welcome().unwrap().offers_ways);
+    }
+}
+
+#[test]
+fn writes_resume_after_a_partition_and_after_a_lost_quorum() {
+    let mut state = first_screen();
+    state.reduce(Action::Partition("1,5 | 2,3,4".into()));
+    assert!(within(&mut state, 15.0, |state| value(state) == Some("24")));
+
+    command(&mut state, Command::Kill { server: ServerId(2) });
+    assert!(!within(&mut state, 120.0, |state| Situation::of(&state.playback) != Situation::NoQuorum));
+    command(&mut state, Command::HealAll);
+    assert!(within(&mut state, 25.0, |state| value(state) == Some("26")));
+}
+
+#[test]
+fn a_value_of_the_visitor_stays_for_a_while() {
+    let mut state = first_screen();
+    within(&mut state, 1.0, |_| false);
+    state.reduce(Action::Ask { client: WRITER, via: None, line: "set /orders mine".into() });
+    assert!(within(&mut state, 6.0, |state| value(state) == Some("mine")));
+    assert!(!within(&mut state, 15.0, |state| value(state) != Some("mine")));
+    assert!(within(&mut state, 15.0, |state| value(state) == Some("21")));
+}
+
+#[test]
+fn left_alone_it_begins_again() {
+    let mut state = first_screen();
+    command(&mut state, Command::Kill { server: ServerId(5) });
+    assert!(within(&mut state, UNATTENDED + 1.0, |state| Situation::of(&state.playback) == Situation::Healthy));
+    assert_eq!(state.timeline().moment(), first_screen().timeline().moment());
+}
+
+#[test]
+fn free_mode_keeps_the_run_and_stops_the_writer() {
+    let mut state = first_screen();
+    state.reduce(Action::Leave);
+    assert!(state.layout.has_panels(&state.mode));
+    assert!(!within(&mut state, 30.0, |state| value(state) != Some("23")));
+}
