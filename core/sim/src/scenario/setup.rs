@@ -139,7 +139,7 @@ impl Setup {
             None => return AnyWorld::new(spec),
         };
         // Links of earlier editions open the same lessons, and keep their runs.
-        world.clients_stay = self.clients_stay && self.edition >= Edition::Third;
+        world.set_clients_stay(self.clients_stay && self.edition >= Edition::Third);
         AnyWorld::ZooKeeper(Box::new(world.with_bug(self.bug)))
     }
 }

@@ -18,6 +18,9 @@ use zebu_stream::message::{ClientRequest, ClientResponse};
 /// The number of exchanges that are kept for the view.
 const MAX_TRANSCRIPT: usize = 20;
 
+/// All clients of a world.
+pub(crate) type Actors = BTreeMap<ClientId, Actor>;
+
 /// One simulated client.
 #[derive(Clone, Debug, Serialize)]
 pub(crate) struct Actor {
@@ -32,8 +35,8 @@ pub(crate) struct Actor {
     pub dead: bool,
     /// Requests that wait for a connection.
     pub waiting: VecDeque<(Request, ClientRequest)>,
-    /// Pending requests, by xid.
-    pub lines: BTreeMap<i32, ClientRequest>,
+    /// The requests that were sent and not answered, by xid.
+    pub pending_requests: BTreeMap<i32, ClientRequest>,
     pub transcript: VecDeque<Exchange>,
     /// Paused by command.
     pub paused: bool,
@@ -64,7 +67,7 @@ impl Actor {
             attempt: 0,
             dead: false,
             waiting: VecDeque::new(),
-            lines: BTreeMap::new(),
+            pending_requests: BTreeMap::new(),
             transcript: VecDeque::new(),
             paused: false,
             dialled: None,

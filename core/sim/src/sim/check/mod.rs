@@ -4,7 +4,6 @@
 mod clients;
 mod history;
 pub(crate) mod ledger;
-mod limits;
 mod persistent_watches;
 mod real_time;
 
@@ -154,6 +153,15 @@ impl Checks {
     /// The violated invariants.
     pub fn broken(&self) -> impl Iterator<Item = (Rule, &str)> {
         self.broken.iter().map(|(rule, why)| (*rule, why.as_str()))
+    }
+
+    /// From now on, checks limits and the order in real time too.
+    pub(super) fn enable_limits(&mut self) {
+        self.real_time = Some(Default::default());
+    }
+
+    pub(super) fn has_limits(&self) -> bool {
+        self.real_time.is_some()
     }
 
     /// The first violated invariant, and how it was violated.

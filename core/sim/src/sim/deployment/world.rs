@@ -71,11 +71,13 @@ impl Deployed {
         let timeouts = &self.description.timeouts;
         let (min, max) = timeouts.session_limits_ms();
         config.ensemble = self.ensemble.clone();
-        (config.min_session_ms, config.max_session_ms) = (min.cast_signed(), max.cast_signed());
+        config.min_session_ms = min.cast_signed();
+        config.max_session_ms = max.cast_signed();
         config.min_notification = millis(timeouts.min_notification_ms);
         config.observer_wait = millis(timeouts.observer_wait_ms);
         if self.description.read_only {
-            (config.service.read_only, config.service.local_sessions) = (true, LocalSessions::Upgrading);
+            config.service.read_only = true;
+            config.service.local_sessions = LocalSessions::Upgrading;
         }
     }
 }
@@ -102,33 +104,18 @@ impl World {
 
         // The ensemble has run before. The server that has seen the latest epoch wins the election.
         let latest = if deployment.leader.is_some() { Epoch(2) } else { Epoch(1) };
-        for process in world.processes.iter_mut() {
+        for process in world.cluster.servers.processes.iter_mut() {
             process.disk.media.accepted = latest;
             process.disk.media.current = if deployment.leader == Some(process.id) { latest } else { Epoch(1) };
             process.counts_syncs = edition.has_one_set_of_rules();
             process.sync_time = deployment.server(process.id).and_then(|server| server.sync_us).map(around);
         }
 
-        world.checks.begins_with(ensemble.clone());
-        world.net.topology.distances = Some(Arc::new(deployment.distances()));
-        world.deployed = Some(Arc::new(Deployed { description: deployment.clone(), ensemble }));
-        world.plan_load(deployment.load);
+        world.cluster.cx.checks.begins_with(ensemble.clone());
+        world.cluster.net.topology.distances = Some(Arc::new(deployment.distances()));
+        world.cluster.cx.options.deployed = Some(Arc::new(Deployed { description: deployment.clone(), ensemble }));
+        world.cluster.clients.plan_load(&mut world.cluster.cx, deployment.load);
         Ok(world)
-    }
-
-    /// The deployment that this world simulates.
-    pub fn deployment(&self) -> Option<&Deployment> {
-        self.deployed.as_ref().map(|deployed| &deployed.description)
-    }
-
-    /// The members at the beginning.
-    pub(in crate::sim) fn first_ensemble(&self) -> Ensemble {
-        self.deployed.as_ref().map_or_else(|| self.spec.ensemble(), |deployed| deployed.ensemble.clone())
-    }
-
-    /// The index of a server's site. A world without a deployment has one site.
-    pub(in crate::sim) fn site_of(&self, server: ServerId) -> usize {
-        self.deployment().and_then(|deployment| deployment.site_index(&deployment.server(server)?.site)).unwrap_or(0)
     }
 }
 

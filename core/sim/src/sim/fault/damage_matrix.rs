@@ -48,7 +48,7 @@ fn written() -> (World, i64) {
     for server in 1..=3 {
         world.command(&Command::Kill { server: ServerId(server) }).unwrap();
     }
-    assert!(world.processes.iter().all(|p| p.disk.media.entries.len() == 4));
+    assert!(world.cluster.servers.processes.iter().all(|p| p.disk.media.entries.len() == 4));
     (world, digest)
 }
 
@@ -72,7 +72,7 @@ fn fewest_copies(mask: u32) -> usize {
 /// Corrupts the records of `mask` (four bits for each server) and starts all servers.
 fn try_one(before: &World, digest: i64, mask: u32) -> Recovery {
     let mut world = before.clone();
-    for (number, process) in world.processes.iter_mut().enumerate() {
+    for (number, process) in world.cluster.servers.processes.iter_mut().enumerate() {
         let zxids: Vec<_> = process.disk.media.entries.iter().map(|(zxid, _)| *zxid).collect();
         for (_, zxid) in zxids.iter().enumerate().filter(|(n, _)| mask >> (4 * number + n) & 1 == 1) {
             process.disk.corrupt(*zxid);
@@ -82,7 +82,7 @@ fn try_one(before: &World, digest: i64, mask: u32) -> Recovery {
         world.command(&Command::Restart { server: ServerId(server) }).unwrap();
     }
     let memory = |world: &World| -> Vec<_> {
-        world.processes.iter().map(|p| p.server.as_ref().map(|s| s.peer().state().integrity)).collect()
+        world.cluster.servers.processes.iter().map(|p| p.server.as_ref().map(|s| s.peer().state().integrity)).collect()
     };
     let start = memory(&world);
     let whole = start.contains(&Some(DiskIntegrity::Intact));
@@ -96,7 +96,7 @@ fn try_one(before: &World, digest: i64, mask: u32) -> Recovery {
     world.run_until(world.now() + Duration::from_secs(if recovers { 2 } else { 1 }));
     assert_eq!(world.checks().first(), None, "{mask:012b}");
     let serves = |p: &crate::sim::process::Process| p.server.as_ref().is_some_and(|s| s.service().serving().is_some());
-    let serving = world.processes.iter().filter(|p| serves(p)).count();
+    let serving = world.cluster.servers.processes.iter().filter(|p| serves(p)).count();
     if !recovers {
         // No leader, and each server with a damaged disk reports it.
         assert_eq!(serving, 0, "{mask:012b}");
@@ -107,7 +107,7 @@ fn try_one(before: &World, digest: i64, mask: u32) -> Recovery {
         return outcome;
     }
     assert_eq!((serving, memory(&world)), (3, [Some(DiskIntegrity::Intact); 3].into()), "{mask:012b}: {start:?}");
-    for process in world.processes.iter() {
+    for process in world.cluster.servers.processes.iter() {
         let tree = process.server.as_ref().map(|s| s.store().0.tree.digest());
         assert_eq!(tree, Some(digest), "{mask:012b}: server {}", process.id);
     }

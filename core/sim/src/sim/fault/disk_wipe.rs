@@ -64,7 +64,7 @@ impl DiskWipes {
         }
         let _ = world.command(&Command::Kill { server });
         if world.command(&Command::Damage { server, what: DiskDamage::Everything }).is_ok() {
-            if world.spec.reconfig || world.spec().ensemble().is_voter(server) {
+            if world.spec().reconfig || world.spec().ensemble().is_voter(server) {
                 self.incomplete.insert(server);
             }
             if self.rng.below(2) == 0 {
@@ -80,25 +80,25 @@ impl DiskWipes {
             members.voters().into_iter().filter(|id| *id != server && !self.incomplete.contains(id)).collect();
 
         // With reconfiguration, any server may be a voter in the members that some other one still has.
-        let is_witness = |id: &ServerId| rest.contains(id) || (world.spec.reconfig && *id != server);
+        let is_witness = |id: &ServerId| rest.contains(id) || (world.spec().reconfig && *id != server);
         let would_notice = |process: &Process| {
             let media = &process.disk.media;
-            world.processes.has_history(process.id)
+            world.processes().has_history(process.id)
                 && (media.last() > Zxid::ZERO || media.lineage.knows_disk_of(server))
         };
-        let are_settled = !world.spec.reconfig || !world.is_reconfiguring();
+        let are_settled = !world.spec().reconfig || !world.cluster.is_reconfiguring();
         // It returns with the first members. If its weight is a quorum of those, it founds a new ensemble.
-        let is_quorum_alone = world.spec.ensemble().has_quorum(&BTreeSet::from([server]));
+        let is_quorum_alone = world.spec().ensemble().has_quorum(&BTreeSet::from([server]));
         are_settled
             && !is_quorum_alone
             && members.has_quorum(&rest)
-            && world.processes.iter().filter(|p| is_witness(&p.id)).all(would_notice)
+            && world.processes().iter().filter(|p| is_witness(&p.id)).all(would_notice)
     }
 }
 
 /// Whether its disk has everything that it may have acknowledged. Only a running server knows.
 fn is_complete(world: &World, server: ServerId) -> bool {
-    let running = world.processes.index_of(server).and_then(|i| world.processes[i].server.as_ref());
+    let running = world.processes().index_of(server).and_then(|i| world.processes()[i].server.as_ref());
     running.is_some_and(|running| running.peer().state().integrity == DiskIntegrity::Intact)
-        && world.processes.has_history(server)
+        && world.processes().has_history(server)
 }

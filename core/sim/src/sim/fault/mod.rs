@@ -2,27 +2,19 @@
 //!
 //! | File | What |
 //! |---|---|
-//! | `apply` | carries out a [`Fault`] of the lab or a scenario |
-//! | `pending` | the rules and random faults that wait for their time |
 //! | `random` | the faults of every seed of a sweep: killed and paused servers, cut links, slow disks |
 //! | `failure_mode`, `schedule` | rarer failures, each with a name for `zebu sim --failures`, and when they happen |
-//! | `network`, `member_lists`, `stall` | dead connections; configurations that differ between servers; servers and disks that hang |
-//! | `disk_damage`, `disk_wipe` | disks that lose data |
-//! | `client` | clients that are cut off, paused or killed |
-//! | `repair` | ends faults, everywhere or for a quorum only |
+//! | `disk_wipe` | disks that lose their data |
+//! | `repair` | ends the faults of a quorum only |
+//!
+//! These files choose faults. A fault that has happened is state of what it hit: of a link, a disk or a clock.
+//! `cluster/faults.rs` checks a [`Fault`] and passes it to that part.
 
-mod apply;
-mod client;
-mod disk_damage;
 pub(crate) mod disk_wipe;
 mod failure_mode;
-mod member_lists;
-mod network;
-pub(super) mod pending;
 mod random;
 mod repair;
 pub(crate) mod schedule;
-mod stall;
 
 #[cfg(test)]
 mod damage_matrix;

@@ -225,10 +225,7 @@ impl RandomFaults {
 
     /// Ends all faults: all links, disks and servers work from now on.
     pub fn mend(world: &mut World) {
-        let _ = world.command(&Command::HealAll);
-        for server in world.server_ids().collect::<Vec<_>>() {
-            world.mend_server(server);
-        }
+        world.mend_all();
     }
 }
 

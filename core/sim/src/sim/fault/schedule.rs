@@ -2,12 +2,9 @@
 
 use crate::sim::World;
 use crate::sim::command::Command;
-use crate::sim::fault::network::DeadConnections;
 use crate::sim::fault::{FailureMode, FailureModes};
+use crate::sim::net::dead_connections::DeadConnections;
 use crate::sim::spec::{Hazards, Span, WorldSpec};
-use crate::sim::typed::trace::TraceEvent;
-use alloc::format;
-use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::time::Duration;
 use zebu_protocol::collections::BTreeMap;
@@ -115,7 +112,9 @@ impl FaultSchedule {
                 world.cut_power(&servers);
                 // The machines restart together, or one by one.
                 let spread = if self.rng.below(2) == 0 { 1 } else { sync_timeout };
-                servers.into_iter().for_each(|server| self.ends_within(now, spread, End::Restart(server)));
+                for server in servers {
+                    self.ends_within(now, spread, End::Restart(server));
+                }
             }
             FailureMode::DeadConnection => {
                 let which = if self.rng.below(3) == 0 { DeadConnections::All } else { DeadConnections::Idle };
@@ -161,17 +160,4 @@ fn end(world: &mut World, what: End) {
 pub(crate) fn first_client(seed: u64, modes: FailureModes) -> Instant {
     let wait = if modes.has(FailureMode::LateClients) { Rng::new(seed).fork(88).between(500, 6_000) } else { 0 };
     Instant::ZERO + Duration::from_millis(wait)
-}
-
-impl World {
-    /// Cuts the power of these servers at once. Servers that don't run are skipped.
-    fn cut_power(&mut self, servers: &[ServerId]) {
-        let names: Vec<String> = servers.iter().map(ToString::to_string).collect();
-        self.record(|| TraceEvent::Failure { what: format!("power fails at servers {}", names.join(", ")) });
-        for server in servers {
-            if let Some(index) = self.processes.index_of(*server).filter(|index| self.processes[*index].is_running()) {
-                self.kill(index, true);
-            }
-        }
-    }
 }

@@ -1,8 +1,9 @@
 //! Puts a state on the disks of ZooKeeper's servers. Each entry creates a znode with its name.
 
 use super::{InitialServer, InitialState};
-use crate::sim::World;
+use crate::sim::context::Context;
 use crate::sim::disk::Media;
+use crate::sim::servers::Servers;
 use crate::sim::spec::Protocol;
 use alloc::format;
 use alloc::vec::Vec;
@@ -11,11 +12,11 @@ use zebu_protocol::id::{Epoch, SessionId, Zxid};
 use zebu_protocol::wire::record::Acl;
 use zebu_protocol::wire::txn::{Txn, TxnBody, TxnHeader};
 
-impl World {
+impl Servers {
     /// To be called before the first event. No entry counts as committed until a leader commits it.
-    pub(crate) fn begin_with(&mut self, state: &InitialState) {
+    pub fn begin_with(&mut self, cx: &mut Context, state: &InitialState) {
         let disks: Vec<Media> = state.servers.iter().take(self.processes.len()).map(|own| media(state, own)).collect();
-        self.checks.inherit(Zxid::ZERO, &[], &disks);
+        cx.checks.inherit(Zxid::ZERO, &[], &disks);
 
         for (process, media) in self.processes.iter_mut().zip(disks) {
             process.disk.media = media;

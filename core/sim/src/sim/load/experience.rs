@@ -23,7 +23,7 @@ pub struct SiteOutcome {
 
 /// What one client has experienced.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Experience {
+pub(in crate::sim) struct Experience {
     pub site: usize,
     pub writes: Wait,
     pub reads: Wait,
@@ -36,7 +36,7 @@ pub(super) struct Experience {
 
 /// From when a request was due until one of its kind was answered.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Wait {
+pub(in crate::sim) struct Wait {
     since: Option<Instant>,
     longest: Duration,
 }
@@ -91,7 +91,7 @@ impl SiteOutcome {
         SiteOutcome { write_wait_us: Some(0), read_wait_us: Some(0), disconnected: 0, sessions_lost: 0, locks_lost: 0 };
 
     /// A wait that began before `hopeless_before` counts as endless.
-    pub(super) fn add(&mut self, client: &Experience, hopeless_before: Instant) {
+    pub(in crate::sim) fn add(&mut self, client: &Experience, hopeless_before: Instant) {
         let longer = |known: Option<u64>, wait: Wait| Some(known?.max(wait.longest_us(hopeless_before)?));
         self.write_wait_us = longer(self.write_wait_us, client.writes);
         self.read_wait_us = longer(self.read_wait_us, client.reads);

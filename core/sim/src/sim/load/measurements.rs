@@ -62,7 +62,7 @@ pub struct Measurements {
 }
 
 impl Measurements {
-    pub(super) fn new(now: Instant, interval: Duration, has_leader: bool) -> Measurements {
+    pub(in crate::sim) fn new(now: Instant, interval: Duration, has_leader: bool) -> Measurements {
         let (samples, outages, leaderless) = (Vec::new(), Vec::new(), Vec::new());
         let leaderless_since = (!has_leader).then_some(now);
         Measurements {
@@ -125,18 +125,18 @@ impl Measurements {
         self.catching_up.is_empty().then_some(self.longest_catch_up)
     }
 
-    pub(super) fn on_empty_start(&mut self, now: Instant, server: ServerId) {
+    pub(in crate::sim) fn on_empty_start(&mut self, now: Instant, server: ServerId) {
         self.catching_up.push((server, now));
     }
 
-    pub(super) fn on_serving(&mut self, now: Instant, server: ServerId) {
+    pub(in crate::sim) fn on_serving(&mut self, now: Instant, server: ServerId) {
         for (_, since) in self.catching_up.extract_if(.., |(other, _)| *other == server) {
             self.longest_catch_up = self.longest_catch_up.max(now.since(since));
         }
     }
 
     /// Lets time pass, and returns the current sample.
-    pub(super) fn at(&mut self, now: Instant) -> &mut Sample {
+    pub(in crate::sim) fn at(&mut self, now: Instant) -> &mut Sample {
         let index = |at: Instant| (at.0 / LENGTH_US) as usize;
         self.samples.resize(index(now) + 1, Sample::default());
         while self.leaderless_since.is_some() && self.upto < now {
@@ -149,7 +149,7 @@ impl Measurements {
         &mut self.samples[index(now)]
     }
 
-    pub(super) fn set_has_leader(&mut self, now: Instant, has_leader: bool) {
+    pub(in crate::sim) fn set_has_leader(&mut self, now: Instant, has_leader: bool) {
         self.at(now);
         if has_leader {
             self.leaderless.extend(self.leaderless_since.take().map(|since| (since, now)));
@@ -158,7 +158,7 @@ impl Measurements {
         }
     }
 
-    pub(super) fn on_write(&mut self, now: Instant, sent: Instant) {
+    pub(in crate::sim) fn on_write(&mut self, now: Instant, sent: Instant) {
         let sample = self.at(now);
         sample.writes += 1;
         sample.total_latency_us += now.0 - sent.0;

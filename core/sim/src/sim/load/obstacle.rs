@@ -1,7 +1,9 @@
 //! Finds the reason why writes fail.
 
-use crate::sim::World;
-use crate::sim::view::Place;
+use crate::sim::cluster::Cluster;
+use crate::sim::context::Context;
+use crate::sim::net::Net;
+use crate::sim::process::Processes;
 use alloc::vec::Vec;
 use core::time::Duration;
 use zebu_protocol::collections::BTreeSet;
@@ -50,32 +52,17 @@ impl Obstacle {
     }
 }
 
-impl World {
-    /// Why writes fail, or `None` if they succeed.
-    pub fn obstacle(&self) -> Option<Obstacle> {
-        let Some(leader) = self.working_leader() else { return Some(self.why_no_leader()) };
-        self.measurements()?.current_outage()?;
-
-        let outstanding = self.processes[self.processes.index_of(leader)?].server.as_ref()?.status().outstanding;
-        let has_clients = self.site_clients().iter().any(|site| !site.connected.is_empty());
-        let slowness = self.slowness(leader).filter(|_| has_clients || !outstanding.is_empty());
-        let unanswered = outstanding.first().map(|(_, by)| Obstacle::Acknowledgements {
-            leader,
-            servers: self.counting_voters().into_iter().filter(|id| !by.contains(id)).collect(),
-        });
-        Some(slowness.or(unanswered).unwrap_or(Obstacle::Clients))
-    }
-
+impl Processes {
     /// The slow disks or links, if the leader has no quorum without them.
-    fn slowness(&self, leader: ServerId) -> Option<Obstacle> {
-        let (members, reached) = (self.members(), self.reached_by(leader));
+    fn slowness(&self, cx: &Context, net: &Net, leader: ServerId) -> Option<Obstacle> {
+        let (members, reached) = (self.members(cx), self.reached_by(net, leader));
         let slow = |is_slow: &dyn Fn(ServerId) -> bool| -> Vec<ServerId> {
             reached.iter().copied().filter(|id| members.may_lead(*id) && is_slow(*id)).collect()
         };
         let are_needed =
             |slow: &[ServerId]| !members.has_quorum(&reached.iter().copied().filter(|id| !slow.contains(id)).collect());
-        let disks = slow(&|id| self.processes.index_of(id).is_some_and(|index| self.usual_sync(index) >= SLOW));
-        let links = slow(&|id| id != leader && self.net.usual_round_trip(leader, id) >= SLOW * 2);
+        let disks = slow(&|id| self.index_of(id).is_some_and(|index| self.usual_sync(cx, index) >= SLOW));
+        let links = slow(&|id| id != leader && net.usual_round_trip(leader, id) >= SLOW * 2);
 
         if are_needed(&links) && !are_needed(&disks) {
             return Some(Obstacle::SlowLinks { leader, servers: links });
@@ -84,28 +71,23 @@ impl World {
     }
 
     /// A voter of weight 0 is never missed.
-    fn counting_voters(&self) -> BTreeSet<ServerId> {
-        let members = self.members();
+    fn counting_voters(&self, cx: &Context) -> BTreeSet<ServerId> {
+        let members = self.members(cx);
         members.voters().into_iter().filter(|id| members.may_lead(*id)).collect()
     }
 
-    /// The leader, if it runs and reaches a quorum.
-    pub fn working_leader(&self) -> Option<ServerId> {
-        self.leader().filter(|leader| self.members().has_quorum(&self.reached_by(*leader)))
-    }
-
-    fn why_no_leader(&self) -> Obstacle {
-        let members = self.members();
-        let could_lead = |id: ServerId| members.may_lead(id) && members.has_quorum(&self.reached_by(id));
-        if !self.server_ids().any(could_lead) {
-            let voters = self.counting_voters();
-            let groups = voters.iter().map(|id| self.reached_by(*id));
+    fn why_no_leader(&self, cx: &Context, net: &Net) -> Obstacle {
+        let members = self.members(cx);
+        let could_lead = |id: ServerId| members.may_lead(id) && members.has_quorum(&self.reached_by(net, id));
+        if !self.ids().any(could_lead) {
+            let voters = self.counting_voters(cx);
+            let groups = voters.iter().map(|id| self.reached_by(net, *id));
             let best = groups.max_by_key(|group| group.intersection(&voters).count()).unwrap_or_default();
             let (together, missing) = voters.iter().partition(|id| best.contains(*id));
             return Obstacle::NoQuorum { together, missing };
         }
 
-        let candidates = || self.processes.iter().filter(|process| could_lead(process.id));
+        let candidates = || self.iter().filter(|process| could_lead(process.id));
         let elected = candidates().find(|process| {
             process.server.as_ref().is_some_and(|server| server.peer().server_state() == ServerState::Leading)
         });
@@ -113,41 +95,63 @@ impl World {
         match (elected, awaited) {
             (Some(process), _) => Obstacle::Synchronization { leader: process.id },
             (None, Some(leader)) => Obstacle::LeaderSilent { leader },
-            (None, None) => self.why_no_winner(),
+            (None, None) => self.why_no_winner(cx, net),
         }
     }
 
-    fn why_no_winner(&self) -> Obstacle {
+    fn why_no_winner(&self, cx: &Context, net: &Net) -> Obstacle {
         let is_incomplete = |id: &ServerId| {
-            let server = self.processes.index_of(*id).and_then(|index| self.processes[index].server.as_ref());
+            let server = self.index_of(*id).and_then(|index| self[index].server.as_ref());
             server.is_some_and(|server| server.peer().state().integrity != DiskIntegrity::Intact)
         };
-        let servers: Vec<ServerId> = self.counting_voters().into_iter().filter(is_incomplete).collect();
+        let servers: Vec<ServerId> = self.counting_voters(cx).into_iter().filter(is_incomplete).collect();
 
-        let members = self.members();
+        let members = self.members(cx);
         let can_win =
-            |id| members.has_quorum(&self.reached_by(id).into_iter().filter(|id| !servers.contains(id)).collect());
-        if self.server_ids().any(can_win) { Obstacle::Election } else { Obstacle::LostData { servers } }
+            |id| members.has_quorum(&self.reached_by(net, id).into_iter().filter(|id| !servers.contains(id)).collect());
+        if self.ids().any(can_win) { Obstacle::Election } else { Obstacle::LostData { servers } }
     }
 
-    /// The servers that can exchange messages with this one, including itself.
-    pub(in crate::sim) fn reached_by(&self, server: ServerId) -> BTreeSet<ServerId> {
-        let is_awake = |id| self.processes.iter().any(|p| p.id == id && p.is_running() && !p.paused);
-        let passes = |from, to| !self.net.is_cut(Place::Server(from), Place::Server(to));
-        let is_reached =
-            |id: &ServerId| is_awake(server) && is_awake(*id) && passes(server, *id) && passes(*id, server);
-        self.server_ids().filter(is_reached).collect()
+    fn usual_sync(&self, cx: &Context, index: usize) -> Duration {
+        let process = &self[index];
+        Duration::from_micros(process.sync_time.unwrap_or(cx.options.spec.disk_sync).min_us) + process.disk.extra
     }
+}
 
-    fn usual_sync(&self, index: usize) -> Duration {
-        let process = &self.processes[index];
-        Duration::from_micros(process.sync_time.unwrap_or(self.spec.disk_sync).min_us) + process.disk.extra
+impl Cluster {
+    /// Why writes fail, or `None` if they succeed.
+    pub fn obstacle(&self) -> Option<Obstacle> {
+        let Some(leader) = self.servers.processes.working_leader(&self.cx, &self.net) else {
+            return Some(self.servers.processes.why_no_leader(&self.cx, &self.net));
+        };
+        self.clients.measurements()?.current_outage()?;
+
+        let outstanding =
+            self.servers.processes[self.servers.processes.index_of(leader)?].server.as_ref()?.status().outstanding;
+        let has_clients = self.clients.site_clients(&self.cx, &self.net).iter().any(|site| !site.connected.is_empty());
+        let slowness = if has_clients || !outstanding.is_empty() {
+            self.servers.processes.slowness(&self.cx, &self.net, leader)
+        } else {
+            None
+        };
+        let unanswered = outstanding.first().map(|(_, by)| Obstacle::Acknowledgements {
+            leader,
+            servers: self
+                .servers
+                .processes
+                .counting_voters(&self.cx)
+                .into_iter()
+                .filter(|id| !by.contains(id))
+                .collect(),
+        });
+        Some(slowness.or(unanswered).unwrap_or(Obstacle::Clients))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::sim::World;
     use crate::sim::command::{Command, DiskDamage};
     use crate::sim::deployment::Preset;
 

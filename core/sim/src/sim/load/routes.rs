@@ -1,7 +1,8 @@
 //! The state of the network between two sites.
 
-use crate::sim::World;
+use crate::sim::context::Context;
 use crate::sim::deployment::Location;
+use crate::sim::net::Net;
 use crate::sim::topology::Node;
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -18,10 +19,10 @@ pub struct Route {
     pub is_cut: bool,
 }
 
-impl World {
-    /// The routes between the servers of the sites with these indexes. Clients stand for a site without servers.
-    pub fn routes(&self, a: usize, b: usize) -> Vec<Route> {
-        let Some(deployment) = self.deployment() else { return Vec::new() };
+impl Net {
+    /// The routes between the servers of the sites with these indexes.
+    pub fn routes(&self, cx: &Context, a: usize, b: usize) -> Vec<Route> {
+        let Some(deployment) = cx.options.deployment() else { return Vec::new() };
         let ends = |index: usize| {
             let Some(site) = deployment.sites.get(index) else { return Vec::new() };
             let ends: Vec<_> =
@@ -33,7 +34,7 @@ impl World {
         for (from, here) in ends(a) {
             for (to, there) in others.iter().filter(|(to, _)| *to != from) {
                 let ((forth_cut, forth), (back_cut, back)) =
-                    (self.net.cut_and_delay(from, *to), self.net.cut_and_delay(*to, from));
+                    (self.cut_and_delay(from, *to), self.cut_and_delay(*to, from));
                 routes.push(Route {
                     round_trip: Duration::from_micros(deployment.round_trip_us(&here, there).into()) + forth + back,
                     is_slowed: !(forth + back).is_zero(),

@@ -28,7 +28,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use client::ClientModel;
-use tree::{Change, RequestContext, Tree};
+use tree::{RequestContext, Tree, WatchTrigger};
 use zebu_protocol::collections::{BTreeMap, BTreeSet};
 use zebu_protocol::config::Config;
 use zebu_protocol::error::ZkError;
@@ -61,7 +61,7 @@ struct CommittedTxn {
     cxid: i32,
     outcome: Outcome,
     /// The changes in the order in which watches fire; in any order if it closed a session.
-    changes: Vec<Change>,
+    changes: Vec<WatchTrigger>,
     unordered: bool,
 }
 
@@ -218,7 +218,7 @@ impl CommittedState {
     }
 
     /// A client's request was committed.
-    fn ask(&mut self, txn: &Txn, body: &TxnBody) -> Result<(Outcome, Vec<Change>), Finding> {
+    fn ask(&mut self, txn: &Txn, body: &TxnBody) -> Result<(Outcome, Vec<WatchTrigger>), Finding> {
         let (header, key) = (txn.header, (txn.header.session, txn.header.cxid));
         let Some(PendingWrite { request, auth, conn }) = self.asked.remove(&key) else {
             let why = format!("{} is request {} of session {}, which was never sent", header.zxid, key.1, key.0);

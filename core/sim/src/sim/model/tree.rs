@@ -63,7 +63,7 @@ impl Node {
 
 /// A change that fires watches, with the access list that decides who gets the event.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Change {
+pub(super) struct WatchTrigger {
     pub kind: EventKind,
     pub path: String,
     pub acl: Vec<Acl>,
@@ -85,7 +85,7 @@ pub(super) struct Tree {
     nodes: BTreeMap<String, Vec<(i64, Option<Node>)>>,
     /// The changes of the current transaction.
     draft: BTreeMap<String, Option<Node>>,
-    changes: Vec<Change>,
+    changes: Vec<WatchTrigger>,
     rules: ServiceRules,
     pub sessions: BTreeSet<SessionId>,
 }
@@ -150,11 +150,11 @@ impl Tree {
     }
 
     fn notify(&mut self, kind: EventKind, path: &str, acl: Vec<Acl>) {
-        self.changes.push(Change { kind, path: if path.is_empty() { "/" } else { path }.into(), acl });
+        self.changes.push(WatchTrigger { kind, path: if path.is_empty() { "/" } else { path }.into(), acl });
     }
 
     /// Carries out a write. Returns the response and the changes in order.
-    pub fn write(&mut self, context: RequestContext<'_>, request: &Request) -> (Outcome, Vec<Change>) {
+    pub fn write(&mut self, context: RequestContext<'_>, request: &Request) -> (Outcome, Vec<WatchTrigger>) {
         let outcome = match request {
             Request::Multi { ops } => Ok(Response::Multi(self.multi(context, ops))),
             Request::SetAcl { path, acl, version } => self.set_acl(context, path, acl, *version).map(Response::Stat),
@@ -170,7 +170,7 @@ impl Tree {
     }
 
     /// Closes a session and deletes its ephemeral znodes, in any order.
-    pub fn close_session(&mut self, zxid: i64, session: SessionId) -> Vec<Change> {
+    pub fn close_session(&mut self, zxid: i64, session: SessionId) -> Vec<WatchTrigger> {
         self.sessions.remove(&session);
         for path in self.ephemerals(i64::MAX, session) {
             self.remove(zxid, &path);
@@ -182,7 +182,7 @@ impl Tree {
     ///
     /// # Errors
     /// Why it must not.
-    pub fn take_away(&mut self, zxid: i64, time: i64, path: &str) -> Result<Vec<Change>, String> {
+    pub fn take_away(&mut self, zxid: i64, time: i64, path: &str) -> Result<Vec<WatchTrigger>, String> {
         let never_used = self.rules.containers.never_used.as_millis() as i64;
         let node = self.get(path).map_err(|_| format!("{path} does not exist"))?;
         if !node.children.is_empty() {
@@ -203,7 +203,7 @@ impl Tree {
         Ok(self.keep(zxid))
     }
 
-    fn keep(&mut self, zxid: i64) -> Vec<Change> {
+    fn keep(&mut self, zxid: i64) -> Vec<WatchTrigger> {
         for (path, node) in core::mem::take(&mut self.draft) {
             self.nodes.entry(path).or_default().push((zxid, node));
         }

@@ -1,7 +1,7 @@
 //! The watches of one connection on a server, and the watches that a client has.
 
 use super::access;
-use super::tree::{Change, Tree};
+use super::tree::{Tree, WatchTrigger};
 use alloc::string::String;
 use alloc::vec::Vec;
 use zebu_protocol::collections::{BTreeMap, BTreeSet};
@@ -73,7 +73,7 @@ impl ServerWatches {
     }
 
     /// The event that a change causes on this connection, if any.
-    pub fn fire(&mut self, change: &Change, auth: &[Id]) -> Option<WatcherEvent> {
+    pub fn fire(&mut self, change: &WatchTrigger, auth: &[Id]) -> Option<WatcherEvent> {
         let watched = match change.kind {
             EventKind::ChildrenChanged => hit(&mut self.child, &change.path),
             EventKind::Created | EventKind::DataChanged => self.hit_data(&change.path),

@@ -4,15 +4,21 @@
 //! queue, so no message overtakes another. A cut link holds messages back, as if the sender's kernel kept them. The
 //! ends notice by their own timeouts. If the link heals only after a long time, the connection is reset.
 
+pub(super) mod dead_connections;
+mod flights;
 mod links;
 mod message_faults;
+pub(super) mod messages;
+mod rules;
 mod stepwise;
 mod tcp;
 #[cfg(test)]
 mod tcp_tests;
+pub(super) mod transfer;
 
 pub(crate) use message_faults::Position;
 
+use crate::sim::command::fault::MessageRule;
 use crate::sim::queue::{Due, Queue};
 use crate::sim::spec::{Span, WorldSpec};
 use crate::sim::topology::Topology;
@@ -169,6 +175,9 @@ pub(crate) struct Net {
     /// The servers whose messages wait until a scenario asks for them.
     #[serde(skip)]
     pub stepwise: Vec<Place>,
+    /// Each waits for its message. The digest of a world has them in another place.
+    #[serde(skip)]
+    pub rules: Vec<MessageRule>,
     /// When a link between servers was last cut, healed, slowed down or broken.
     #[serde(skip)]
     pub links_touched: Instant,
@@ -199,6 +208,7 @@ impl Net {
             links: BTreeMap::new(),
             topology: Topology::default(),
             stepwise: Vec::new(),
+            rules: Vec::new(),
             links_touched: Instant::ZERO,
             next_conn: 1,
             next_packet: 1,

@@ -18,6 +18,7 @@ pub use zebu_stream::Settings;
 pub use zebu_stream::origin::{Origin, OriginError, OriginServer};
 
 use crate::sim::World;
+use crate::sim::cluster::Cluster;
 use crate::sim::disk::Media;
 use crate::sim::queue::{Due, Queue};
 use crate::sim::spec::{Fidelity, FirstVote, StartMode, WorldSpec};
@@ -28,9 +29,7 @@ use disks::Disks;
 use zebu_protocol::collections::BTreeSet;
 use zebu_protocol::config::{MemberKind, OwnerKinds};
 use zebu_protocol::id::{ServerId, Zxid};
-use zebu_protocol::input::Input;
 use zebu_protocol::time::Instant;
-use zebu_protocol::tree::{SnapshotError, Tree};
 
 /// The default of `snapCount`.
 const SNAP_COUNT: u32 = 100_000;
@@ -64,10 +63,10 @@ impl World {
         // Otherwise TTL znodes would be deleted as ephemeral znodes without a session.
         spec.service.owner_kinds = OwnerKinds::Extended;
         let mut world = World::new(spec);
-        world.checks.inherit(disks.tree.applied(), &disks.committed, &disks.media);
+        world.cluster.cx.checks.inherit(disks.tree.applied(), &disks.committed, &disks.media);
         world.install(&servers, disks);
-        for (process, _) in world.processes.iter().zip(servers).filter(|(_, server)| !server.is_down) {
-            world.queue.push(Instant::ZERO, Due::Start { server: process.id });
+        for (process, _) in world.cluster.servers.processes.iter().zip(servers).filter(|(_, server)| !server.is_down) {
+            world.cluster.cx.queue.push(Instant::ZERO, Due::Start { server: process.id });
         }
         Ok(world)
     }
@@ -83,10 +82,11 @@ impl World {
         let mut spec = WorldSpec { start: StartMode::None, snap_count: SNAP_COUNT, ..deployment.world_spec(seed) };
         spec.service.owner_kinds = OwnerKinds::Extended;
         let mut world = World::deployed(deployment, spec).map_err(MomentError::Deployment)?;
-        (world.now, world.queue) = (Instant::ZERO + moment.longest_silence(), Queue::default());
-        world.plan_load(deployment.load);
+        world.cluster.cx.now = Instant::ZERO + moment.longest_silence();
+        world.cluster.cx.queue = Queue::default();
+        world.cluster.clients.plan_load(&mut world.cluster.cx, deployment.load);
 
-        let ensemble = world.first_ensemble();
+        let ensemble = world.cluster.cx.options.first_ensemble();
         let servers: Vec<&OriginServer> = world.server_ids().filter_map(|id| moment.server(id)).collect();
         let serving: Vec<ServerId> = moment.roles.iter().map(|role| role.server).collect();
         let disks = Disks::of(&servers, &|ids| ensemble.has_quorum(ids), &serving).map_err(MomentError::Data)?;
@@ -95,44 +95,34 @@ impl World {
         let bases: BTreeSet<Zxid> = disks.media.iter().map(Media::base).filter(|base| *base > Zxid::ZERO).collect();
         let snapshots = bases.into_iter().map(|base| (base, Bytes::new()));
         let committed: Vec<_> = snapshots.chain(disks.committed.iter().cloned()).collect();
-        world.checks.inherit(Zxid::ZERO, &committed, &disks.media);
+        world.cluster.cx.checks.inherit(Zxid::ZERO, &committed, &disks.media);
 
         world.install(&servers, disks);
-        world.resume_roles(moment);
+
+        let Cluster { cx, net, clients, servers, .. } = &mut world.cluster;
+        servers.resume_roles(cx, net, clients, moment);
         Ok(world)
     }
 
     /// Gives the servers their disks.
     fn install(&mut self, servers: &[&OriginServer], disks: Disks) {
-        for ((process, server), media) in self.processes.iter_mut().zip(servers).zip(disks.media) {
+        for ((process, server), media) in self.cluster.servers.processes.iter_mut().zip(servers).zip(disks.media) {
             process.disk.media = media;
             process.committed = server.snapshot;
             process.clock.begin_after(disks.latest_ms);
         }
-        self.origin = Some(Arc::new((disks.body, disks.tree)));
+        self.cluster.cx.options.origin = Some(Arc::new((disks.body, disks.tree)));
     }
 
     /// The number of znodes, summed over the servers. A server that is down counts with the znodes of the origin, which
     /// it will load. The size of a clone depends mostly on this number.
     pub fn znode_count(&self) -> usize {
-        let initial = self.origin.as_ref().map_or(0, |origin| origin.1.len());
-        self.processes.iter().map(|p| p.server.as_ref().map_or(initial, |server| server.store().0.tree.len())).sum()
-    }
-
-    /// Reads a snapshot. The tree of the origin is cloned instead, which is faster and shares its paths and data.
-    pub(super) fn read_snapshot(&self, zxid: Zxid, body: &Bytes) -> Result<Tree, SnapshotError> {
-        match self.origin.as_deref() {
-            Some((known, tree)) if tree.applied() == zxid && known.as_ptr() == body.as_ptr() => Ok(tree.clone()),
-            _ => Tree::read_body(body.clone(), zxid),
-        }
-    }
-
-    /// Tells a leader that the clients of the real ensemble are alive.
-    pub(super) fn touch_inherited_sessions(&mut self, index: usize) {
-        let sessions = self.checks.inherited_sessions();
-        let process = &self.processes[index];
-        if !sessions.is_empty() && process.server.as_ref().is_some_and(|s| s.peer().leader() == Some(process.id)) {
-            self.drive(index, Input::Touched { sessions: sessions.to_vec() });
-        }
+        let initial = self.cluster.cx.options.origin.as_ref().map_or(0, |origin| origin.1.len());
+        self.cluster
+            .servers
+            .processes
+            .iter()
+            .map(|p| p.server.as_ref().map_or(initial, |server| server.store().0.tree.len()))
+            .sum()
     }
 }

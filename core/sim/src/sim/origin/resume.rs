@@ -4,9 +4,11 @@
 //! quorum stays uncommitted.
 
 use super::moment::{Moment, Role};
-use crate::sim::World;
-use crate::sim::net::{ConnKind, Payload};
+use crate::sim::clients::Clients;
+use crate::sim::context::Context;
+use crate::sim::net::{ConnKind, Net, Payload};
 use crate::sim::queue::Queue;
+use crate::sim::servers::Servers;
 use crate::sim::view::Place;
 use alloc::vec::Vec;
 use zebu_protocol::id::{ConnId, Lsn, ServerId};
@@ -26,44 +28,44 @@ struct Connection {
     closed_by: Option<ServerId>,
 }
 
-impl World {
+impl Servers {
     /// Starts all servers that aren't down. Those that don't serve begin with an election.
-    pub(super) fn resume_roles(&mut self, moment: &Moment) {
-        let serving: Vec<Serving<'_>> = moment.roles.iter().filter_map(|role| self.check_role(role)).collect();
+    pub(super) fn resume_roles(&mut self, cx: &mut Context, net: &mut Net, clients: &mut Clients, moment: &Moment) {
+        let serving: Vec<Serving<'_>> = moment.roles.iter().filter_map(|role| self.check_role(cx, role)).collect();
         self.align_logs(&serving);
-        self.connect_election_ports(&serving);
-        let connections = self.connect_quorum_ports(&serving, moment);
+        self.connect_election_ports(cx, net, &serving);
+        let connections = self.connect_quorum_ports(cx, net, clients, &serving, moment);
         for (from, to) in &moment.cut {
-            self.net.cut(self.now, *from, *to);
+            net.cut(cx.now, *from, *to);
         }
 
         for (index, role) in &serving {
-            let resumption = self.resumption((*index, role), &connections, moment);
-            self.start_or_resume(*index, Some(&resumption));
+            let resumption = self.resumption(cx, (*index, role), &connections, moment);
+            self.start_or_resume(cx, net, clients, *index, Some(&resumption));
         }
         for connection in &connections {
             if let Some(server) = connection.closed_by {
-                self.close(connection.id, Place::Server(server), false);
+                net.close(cx, connection.id, Place::Server(server), false);
             }
         }
 
         for index in 0..self.processes.len() {
             let id = self.processes[index].id;
             if !self.processes[index].is_running() && moment.server(id).is_some_and(|server| !server.is_down) {
-                self.start(index);
+                self.start(cx, net, clients, index);
             }
             self.processes[index].paused = moment.paused.contains(&id);
             // This makes it acknowledge the proposals in its log.
-            self.drive(index, Input::Synced { upto: Lsn(0) });
+            self.drive(cx, net, clients, index, Input::Synced { upto: Lsn(0) });
         }
     }
 
     /// `None` if the states of the others show that the server has left this role since it last reported.
-    fn check_role<'a>(&self, role: &'a Role) -> Option<Serving<'a>> {
+    fn check_role<'a>(&self, cx: &Context, role: &'a Role) -> Option<Serving<'a>> {
         let index = self.processes.index_of(role.server)?;
         let media = &self.processes[index].disk.media;
         let is_current = (media.accepted, media.current) == (role.epoch, role.epoch);
-        (is_current && self.first_ensemble().may_lead(role.leader)).then_some((index, role))
+        (is_current && cx.options.first_ensemble().may_lead(role.leader)).then_some((index, role))
     }
 
     /// The states are from different times, but a leader is never behind a server of its epoch.
@@ -84,14 +86,15 @@ impl World {
     fn copy_log(&mut self, from: usize, to: usize) {
         let (media, committed) = (self.processes[from].disk.media.clone(), self.processes[from].committed);
         let process = &mut self.processes[to];
-        (process.disk.media.snapshot, process.disk.media.entries) = (media.snapshot, media.entries);
+        process.disk.media.snapshot = media.snapshot;
+        process.disk.media.entries = media.entries;
         process.committed = committed;
     }
 
-    fn connect_election_ports(&mut self, serving: &[Serving<'_>]) {
+    fn connect_election_ports(&mut self, cx: &Context, net: &mut Net, serving: &[Serving<'_>]) {
         for (position, (a, first)) in serving.iter().enumerate() {
             for (b, second) in &serving[..position] {
-                let conn = Some(self.open_connection(ConnKind::Election, first.server, second.server));
+                let conn = Some(self.open_connection(cx, net, ConnKind::Election, first.server, second.server));
                 self.processes[*a].election_conns.entry(second.server).or_default().conn = conn;
                 self.processes[*b].election_conns.entry(first.server).or_default().conn = conn;
             }
@@ -99,25 +102,34 @@ impl World {
     }
 
     /// Opens each connection that at least one end believes in.
-    fn connect_quorum_ports(&mut self, serving: &[Serving<'_>], moment: &Moment) -> Vec<Connection> {
+    fn connect_quorum_ports(
+        &mut self,
+        cx: &mut Context,
+        net: &mut Net,
+        clients: &Clients,
+        serving: &[Serving<'_>],
+        moment: &Moment,
+    ) -> Vec<Connection> {
         let mut connections = Vec::new();
         for (index, role) in serving.iter().filter(|(_, role)| role.leader != role.server) {
             let (leader, learner) = (role.leader, role.server);
-            let id = self.open_connection(ConnKind::Quorum, learner, leader);
+            let id = self.open_connection(cx, net, ConnKind::Quorum, learner, leader);
             let leads_it = |(_, other): &&Serving<'_>| {
                 (other.server, other.leader, other.epoch) == (leader, leader, role.epoch)
                     && other.learners.contains(&learner)
             };
             let is_blocked = moment.is_blocked(leader, learner);
-            let is_open =
-                serving.iter().find(leads_it).is_some_and(|(from, _)| self.catch_up(id, *from, *index, is_blocked));
+            let is_open = serving
+                .iter()
+                .find(leads_it)
+                .is_some_and(|(from, _)| self.catch_up(cx, net, clients, id, (*from, *index), is_blocked));
             connections.push(Connection { id, leader, learner, closed_by: (!is_open).then_some(leader) });
         }
 
         for (_, role) in serving.iter().filter(|(_, role)| role.leader == role.server) {
             for (leader, learner) in role.learners.iter().map(|learner| (role.server, *learner)) {
                 if !connections.iter().any(|known| (known.leader, known.learner) == (leader, learner)) {
-                    let id = self.open_connection(ConnKind::Quorum, learner, leader);
+                    let id = self.open_connection(cx, net, ConnKind::Quorum, learner, leader);
                     connections.push(Connection { id, leader, learner, closed_by: Some(learner) });
                 }
             }
@@ -126,16 +138,26 @@ impl World {
     }
 
     /// A connection whose handshake is over.
-    fn open_connection(&mut self, kind: ConnKind, from: ServerId, to: ServerId) -> u64 {
-        let id = self.net.dial(self.now, kind, Place::Server(from), Place::Server(to), &mut Queue::default());
-        if let Some(conn) = self.net.conns.get_mut(&id) {
-            (conn.up, conn.channels[0].open, conn.channels[1].open) = (true, true, true);
+    fn open_connection(&self, cx: &Context, net: &mut Net, kind: ConnKind, from: ServerId, to: ServerId) -> u64 {
+        let id = net.dial(cx.now, kind, Place::Server(from), Place::Server(to), &mut Queue::default());
+        if let Some(conn) = net.conns.get_mut(&id) {
+            conn.up = true;
+            conn.channels[0].open = true;
+            conn.channels[1].open = true;
         }
         id
     }
 
     /// Sends a learner what it lacks. Returns `false` if the leader's log doesn't reach back that far.
-    fn catch_up(&mut self, conn: u64, leader: usize, learner: usize, is_blocked: bool) -> bool {
+    fn catch_up(
+        &mut self,
+        cx: &mut Context,
+        net: &mut Net,
+        clients: &Clients,
+        conn: u64,
+        (leader, learner): (usize, usize),
+        is_blocked: bool,
+    ) -> bool {
         let (from, to) = (&self.processes[leader], &self.processes[learner]);
         if from.disk.media.base() != to.disk.media.base() {
             // Without a fault, only its last report is old.
@@ -145,7 +167,7 @@ impl World {
             return !is_blocked;
         }
 
-        let votes = self.first_ensemble().is_voter(to.id);
+        let votes = cx.options.first_ensemble().is_voter(to.id);
         let mut packets = Vec::new();
         for (zxid, txn) in from.disk.media.entries.iter().filter(|(zxid, _)| *zxid > to.committed).cloned() {
             if votes && zxid > to.disk.media.last() {
@@ -158,16 +180,22 @@ impl World {
 
         let sender = Place::Server(from.id);
         for packet in packets {
-            self.send(conn, sender, Payload::Packet(packet));
+            net.transmit(cx, &clients.actors, conn, sender, Payload::Packet(packet));
         }
         true
     }
 
-    fn resumption(&self, (index, role): Serving<'_>, connections: &[Connection], moment: &Moment) -> Resumption {
+    fn resumption(
+        &self,
+        cx: &Context,
+        (index, role): Serving<'_>,
+        connections: &[Connection],
+        moment: &Moment,
+    ) -> Resumption {
         let process = &self.processes[index];
         let contact = |id: u64, peer: ServerId| {
             let silence = moment.silences.get(&(peer, role.server)).copied().unwrap_or_default();
-            (ConnId(id), peer, process.clock.local(self.now - silence))
+            (ConnId(id), peer, process.clock.local(cx.now - silence))
         };
 
         let open = || connections.iter().filter(|connection| connection.closed_by != Some(role.server));

@@ -62,16 +62,16 @@ impl Watched {
         }
 
         for server in self.servers.clone() {
-            let index = self.world.processes.index_of(server).unwrap();
-            let config = self.world.config_of(index);
+            let index = self.world.cluster.servers.processes.index_of(server).unwrap();
+            let config = self.world.processes().config_of(&self.world.cluster.cx, index);
             let settings = self.has_settings.then(|| Settings::of(&config, &config.ensemble));
             self.mirror
-                .apply_extended(&ServerStep { at: self.world.now, server, items: self.report(index) }.with(settings));
+                .apply_extended(&ServerStep { at: self.world.now(), server, items: self.report(index) }.with(settings));
         }
     }
 
     fn report(&self, index: usize) -> Vec<Item> {
-        let process = &self.world.processes[index];
+        let process = &self.world.cluster.servers.processes[index];
         let Some(server) = &process.server else { return vec![Item::Stopped] };
         let (config, history) = (&server.peer().state().config, &server.peer().state().history);
         let mut log: Vec<_> = history.entries().map(|entry| (entry.zxid, entry.txn.clone())).collect();
@@ -81,7 +81,7 @@ impl Watched {
         let state = ServerState {
             members: config.ensemble.members().map(|(id, member)| (id, member.kind)).collect(),
             quorum: config.ensemble.quorum_size(),
-            tick_ms: self.world.spec.tick_ms,
+            tick_ms: self.world.spec().tick_ms,
             init_limit: config.init_limit,
             sync_limit: config.sync_limit,
             applied: history.committed(),
@@ -97,7 +97,7 @@ impl Watched {
     /// As the demo does.
     fn report_cuts(&mut self) {
         let items = vec![Item::Links { cut: cuts(&self.world), command: "".into() }];
-        self.mirror.apply(&ServerStep { at: self.world.now, server: ServerId::NONE, items });
+        self.mirror.apply(&ServerStep { at: self.world.now(), server: ServerId::NONE, items });
     }
 
     fn copy(&self) -> World {
@@ -106,7 +106,7 @@ impl Watched {
 }
 
 fn run(world: &mut World, ms: u64) {
-    world.run_until(world.now + Duration::from_millis(ms));
+    world.run_until(world.now() + Duration::from_millis(ms));
 }
 
 fn cuts(world: &World) -> Vec<(ServerId, ServerId)> {
@@ -115,25 +115,25 @@ fn cuts(world: &World) -> Vec<(ServerId, ServerId)> {
 
 /// The leader and the epoch of each server that serves.
 fn roles(world: &World) -> Vec<Option<(ServerId, Epoch)>> {
-    let serving = world.processes.iter().map(|process| process.server.as_ref()?.service().serving());
+    let serving = world.cluster.servers.processes.iter().map(|process| process.server.as_ref()?.service().serving());
     serving.map(|serving| serving.map(|serving| (serving.leader, serving.epoch))).collect()
 }
 
 fn log_ends(world: &World) -> Vec<Option<Zxid>> {
-    world.processes.iter().map(|process| Some(process.server.as_ref()?.status().logged)).collect()
+    world.cluster.servers.processes.iter().map(|process| Some(process.server.as_ref()?.status().logged)).collect()
 }
 
 fn assert_recovers(mut world: World, case: &str) {
     world.command(&Command::HealAll).unwrap();
     for server in IDS {
-        world.command_if_needed(&Command::Resume { server });
-        world.command_if_needed(&Command::Restart { server });
+        world.cluster.command_if_needed(&Command::Resume { server });
+        world.cluster.command_if_needed(&Command::Restart { server });
     }
 
-    let before = world.checks.committed();
+    let before = world.checks().committed();
     run(&mut world, 9000);
-    assert_eq!(world.checks.first(), None, "{case}");
-    assert!(roles(&world).iter().all(Option::is_some) && world.checks.committed() > before, "{case}");
+    assert_eq!(world.checks().first(), None, "{case}");
+    assert!(roles(&world).iter().all(Option::is_some) && world.checks().committed() > before, "{case}");
 }
 
 #[test]
@@ -146,10 +146,10 @@ fn the_copy_keeps_configuration_leader_and_epoch_and_its_zxids_go_on() {
     assert_eq!((copied.member_lines(), copied.timeouts), (deployment.member_lines(), deployment.timeouts));
 
     run(&mut copy, 8000);
-    let (before, after) = (real.world.checks.last_committed(), copy.checks.last_committed());
+    let (before, after) = (real.world.checks().last_committed(), copy.checks().last_committed());
     assert_eq!(roles(&copy), [Some((LEADER, before.epoch())); 4]);
     assert!(after.epoch() == before.epoch() && after.counter() > before.counter() + 70, "{before} {after}");
-    assert_eq!(copy.checks.first(), None);
+    assert_eq!(copy.checks().first(), None);
 }
 
 #[test]
@@ -167,13 +167,13 @@ fn a_copy_from_any_moment_of_a_failure_ends_like_the_original() {
             for ms in [1, 1500, 1800, 2000] {
                 real.run(ms);
                 real.report_cuts();
-                let (mut copy, case) = (real.copy(), format!("{failure:?} at {:?}", real.world.now));
+                let (mut copy, case) = (real.copy(), format!("{failure:?} at {:?}", real.world.now()));
                 let state = |world| (roles(world), log_ends(world), cuts(world));
                 assert_eq!(state(&copy), state(&real.world), "{case}");
                 assert_recovers(copy.clone(), &case);
 
                 run(&mut copy, 10_000);
-                assert_eq!((serving(&copy), copy.checks.first()), (serving(&end), None), "{case}");
+                assert_eq!((serving(&copy), copy.checks().first()), (serving(&end), None), "{case}");
             }
         }
     }
@@ -188,7 +188,7 @@ fn proposals_in_flight_are_committed_and_later_ones_build_on_them() {
         for server in IDS {
             copy.command(&Command::DiskDelay { server, millis: 100 }).unwrap();
         }
-        assert_recovers(copy, &format!("{:?}", real.world.now));
+        assert_recovers(copy, &format!("{:?}", real.world.now()));
     }
 }
 
@@ -203,7 +203,7 @@ fn a_cut_that_nobody_reports_is_found_and_its_silence_counts() {
 
     let mut healed = copy.clone();
     run(&mut healed, 300);
-    assert_eq!(healed.checks.last_committed(), real.world.checks.last_committed());
+    assert_eq!(healed.checks().last_committed(), real.world.checks().last_committed());
     assert_recovers(healed, "healed in time");
 
     run(&mut copy, 1500);
@@ -228,7 +228,7 @@ fn latencies_are_measured_or_listed_as_assumed() {
     let mut real = Watched::new(&deployment(None));
     real.run(3000);
     let items = vec![Item::Traffic(Traffic { sync_us: Some(7000), ..Traffic::default() })];
-    real.mirror.apply(&ServerStep { at: real.world.now, server: LEADER, items });
+    real.mirror.apply(&ServerStep { at: real.world.now(), server: LEADER, items });
 
     let moment = real.mirror.moment().unwrap();
     let trip =
@@ -248,7 +248,7 @@ fn one_watched_server_is_enough() {
         real.run(1000);
         let mut copy = real.copy();
         run(&mut copy, 4000);
-        assert_eq!((roles(&copy), copy.checks.first()), (roles(&real.world), None));
+        assert_eq!((roles(&copy), copy.checks().first()), (roles(&real.world), None));
     }
 }
 

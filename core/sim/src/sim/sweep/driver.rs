@@ -3,6 +3,7 @@
 
 use crate::sim::World;
 use crate::sim::command::{ClientId, Command};
+use crate::sim::context::SweepState;
 use crate::sim::fault::disk_wipe::DiskWipes;
 use crate::sim::fault::schedule::{self, FaultSchedule};
 use crate::sim::fault::{FailureMode, FailureModes, RandomFaults, bound};
@@ -93,52 +94,62 @@ pub(in crate::sim) struct SweepDriver {
 impl World {
     /// Starts the driver if the world is a seed of a sweep.
     pub(in crate::sim) fn begin_sweep(&mut self) {
-        let Some(sweep) = &self.spec.sweep else { return };
-        let mut driver = Box::new(SweepDriver::new(&self.spec, sweep));
-        if FailureModes::from_bits(sweep.failures) == FailureModes::OPERATOR && self.spec.servers == MACHINES {
-            driver.load = PlainWorkload::draw(self.spec.seed, 0);
-            driver.phase = Phase::Operator(Box::new(Operator::draw(&self.spec)));
+        let Some(sweep) = &self.spec().sweep else { return };
+        let mut driver = Box::new(SweepDriver::new(self.spec(), sweep));
+        if FailureModes::from_bits(sweep.failures) == FailureModes::OPERATOR && self.spec().servers == MACHINES {
+            driver.load = PlainWorkload::draw(self.spec().seed, 0);
+            driver.phase = Phase::Operator(Box::new(Operator::draw(self.spec())));
             driver.next = Some(Instant::ZERO);
         } else if driver.modes.has(FailureMode::MixedLists)
-            && !self.spec.reconfig
-            && self.spec.servers.is_multiple_of(2)
+            && !self.spec().reconfig
+            && self.spec().servers.is_multiple_of(2)
         {
-            self.begin_to_grow();
+            self.cluster.servers.begin_to_grow(&mut self.cluster.cx);
         } else {
             driver.begin_faults(self);
         }
-        self.sweep = Some(driver);
+        self.keep_driver(driver);
     }
 
     /// The driver's time has come.
     pub(in crate::sim) fn on_sweep_timer(&mut self) {
-        let Some(mut driver) = self.sweep.take() else { return };
+        let Some(mut driver) = self.take_driver() else { return };
         driver.act(self);
-        self.sweep = Some(driver);
+        self.keep_driver(driver);
     }
 
     /// To be called after every step.
     pub(in crate::sim) fn after_sweep_step(&mut self) {
-        let Some(mut driver) = self.sweep.take() else { return };
+        let Some(mut driver) = self.take_driver() else { return };
         driver.steps += 1;
-        if let Some(sweep) = self.spec.sweep.as_ref().filter(|sweep| sweep.found_at == driver.steps)
+        if let Some(sweep) = self.spec().sweep.as_ref().filter(|sweep| sweep.found_at == driver.steps)
             && let Some(rule) = Rule::named(&sweep.found_rule)
         {
-            self.checks.violate(rule, sweep.found_why.clone());
+            self.cluster.cx.checks.violate(rule, sweep.found_why.clone());
         }
-        if driver.next.is_none() && !self.is_broken() {
+        if driver.next.is_none() && !self.cluster.cx.is_broken() {
             driver.act(self);
         }
-        if self.is_broken() || matches!(driver.phase, Phase::Done) {
-            self.report_violations();
-            self.checks.end_sweep();
+        if self.cluster.cx.is_broken() || matches!(driver.phase, Phase::Done) {
+            self.cluster.cx.report_violations();
+            self.cluster.cx.checks.end_sweep();
         } else {
-            self.sweep = Some(driver);
+            self.keep_driver(driver);
         }
     }
 
-    fn is_broken(&self) -> bool {
-        self.checks.first().is_some()
+    /// Takes the driver out of the world, so that it can act on it. `None` if the sweep has ended.
+    fn take_driver(&mut self) -> Option<Box<SweepDriver>> {
+        let driver = self.sweep.take()?;
+        match core::mem::replace(&mut self.cluster.cx.sweep, SweepState::Off) {
+            SweepState::Off => None,
+            SweepState::Faults | SweepState::Calm => Some(driver),
+        }
+    }
+
+    fn keep_driver(&mut self, driver: Box<SweepDriver>) {
+        self.cluster.cx.sweep = if driver.makes_faults() { SweepState::Faults } else { SweepState::Calm };
+        self.sweep = Some(driver);
     }
 }
 
@@ -175,7 +186,7 @@ impl SweepDriver {
     }
 
     /// Whether the time of faults has begun and not ended.
-    pub fn makes_faults(&self) -> bool {
+    fn makes_faults(&self) -> bool {
         matches!(self.phase, Phase::Faults)
     }
 
@@ -185,7 +196,7 @@ impl SweepDriver {
     }
 
     fn act(&mut self, world: &mut World) {
-        let new = ServerId(world.spec.servers.into());
+        let new = ServerId(world.spec().servers.into());
         match &mut self.phase {
             Phase::Operator(operator) => {
                 let now = world.now();
@@ -238,7 +249,7 @@ impl SweepDriver {
                 if world.now() < self.end && clients.iter().any(|client| world.open_requests(*client) > 0) {
                     self.next = Some(world.now() + POLL);
                 } else {
-                    if world.has_model() {
+                    if world.cluster.cx.has_model() {
                         world.compare_with_model();
                     }
                     self.begin_limit_checks(world);
@@ -246,7 +257,9 @@ impl SweepDriver {
             }
             Phase::Expiry(abandoned, leader) => {
                 let (left, _) = world.abandoned_sessions();
-                if let Some(session) = left.intersection(abandoned).next().filter(|_| world.leader() == *leader) {
+                if let Some(session) = left.intersection(abandoned).next()
+                    && world.leader() == *leader
+                {
                     let why = format!("session {session} has not expired, though its client is gone");
                     world.violate(Rule::SessionsEnd, why);
                 }
@@ -267,10 +280,10 @@ impl SweepDriver {
             world.enable_model();
         }
         if self.has_ledger {
-            world.enable_ledger();
+            world.cluster.cx.enable_ledger();
         }
         if self.checks_limits {
-            world.enable_limit_checks();
+            world.cluster.cx.enable_limit_checks();
         }
         self.phase = Phase::Faults;
         self.end = world.now() + Duration::from_millis(Rng::new(self.seed).fork(80).between(2_000, 15_000));
@@ -302,7 +315,7 @@ impl SweepDriver {
         if let Some(schedule) = self.schedule.as_mut().filter(|schedule| schedule.next_at() <= now) {
             schedule.act(world);
         }
-        if now < self.end || world.is_broken() {
+        if now < self.end || world.cluster.cx.is_broken() {
             self.wait_for_fault(world);
         } else {
             self.end_faults(world);
@@ -311,14 +324,14 @@ impl SweepDriver {
 
     /// Before everything is repaired, many seeds must get a leader while much is still broken.
     fn end_faults(&mut self, world: &mut World) {
-        if let Some(millis) = draw_lasting_disk_delay(&world.spec) {
+        if let Some(millis) = draw_lasting_disk_delay(world.spec()) {
             return self.elect_with_slow_disks(world, millis);
         }
 
         let mut rng = Rng::new(self.seed).fork(90);
         match self.repair_quorum(world, &mut rng) {
             // A reconfiguration may take the votes or the clients from this quorum.
-            Some(_) if world.spec.reconfig => self.wait_for_leader(world),
+            Some(_) if world.spec().reconfig => self.wait_for_leader(world),
             Some(quorum) => self.begin_recovery(world, Phase::PartialRecovery(quorum)),
             None if world.edition().simulates_connections() && rng.below(2) == 0 => {
                 RandomFaults::mend(world);
@@ -331,15 +344,15 @@ impl SweepDriver {
 
     fn elect_with_slow_disks(&mut self, world: &mut World, millis: u32) {
         if let Some(server) = world.leader() {
-            world.command_if_needed(&Command::Kill { server });
+            world.cluster.command_if_needed(&Command::Kill { server });
         }
         RandomFaults::mend(world);
         for server in world.server_ids().collect::<Vec<_>>() {
-            world.command_if_needed(&Command::DiskDelay { server, millis });
+            world.cluster.command_if_needed(&Command::DiskDelay { server, millis });
         }
 
         self.phase = Phase::SlowDisks;
-        self.end = world.now() + world.spec.election_bound() + Duration::from_millis(millis.into()) * ELECTION_SYNCS;
+        self.end = world.now() + world.spec().election_bound() + Duration::from_millis(millis.into()) * ELECTION_SYNCS;
         self.next = Some(world.now() + POLL);
     }
 
@@ -356,12 +369,14 @@ impl SweepDriver {
 
     fn wait_for_leader(&mut self, world: &World) {
         self.phase = Phase::PartialLinks(world.members().committed.version());
-        self.next = Some(world.now() + world.spec.election_bound() + world.hung_disk_time());
+        self.next = Some(world.now() + world.spec().election_bound() + world.hung_disk_time());
     }
 
     fn check_leader(&self, world: &mut World) {
-        if let Some(server) = world.possible_leader().filter(|_| world.committing_leader().is_none()) {
-            let within = (world.spec.election_bound() + world.hung_disk_time()).as_millis();
+        if let Some(server) = world.possible_leader()
+            && world.committing_leader().is_none()
+        {
+            let within = (world.spec().election_bound() + world.hung_disk_time()).as_millis();
             let state = world.summary();
             let why = format!("{within} ms after the last cut, nobody leads, though server {server} could: {state}");
             world.violate(Rule::Progress, why);
@@ -376,7 +391,7 @@ impl SweepDriver {
 
         let members = world.final_members();
         let mut left: Vec<ServerId> =
-            members.voters().into_iter().filter(|id| world.processes.is_complete(*id)).collect();
+            members.voters().into_iter().filter(|id| world.processes().is_complete(*id)).collect();
         let mut quorum = BTreeSet::new();
         while !members.has_quorum(&quorum) {
             if left.is_empty() {
@@ -403,7 +418,7 @@ impl SweepDriver {
         self.phase = phase;
         self.end = world.now() + bound(world.spec()) + world.hung_disk_time();
         self.next = Some(world.now() + POLL);
-        let any = ServerId(1 + (self.seed % u64::from(world.spec.servers.max(1))) as i64);
+        let any = ServerId(1 + (self.seed % u64::from(world.spec().servers.max(1))) as i64);
         let server = self.repaired().and_then(|quorum| quorum.first().copied()).unwrap_or(any);
         let _ = world.command(&Command::Connect { client: PROBE, server });
         self.probe = 0;
@@ -428,7 +443,8 @@ impl SweepDriver {
         self.next = Some(world.now() + POLL);
         if world.now() >= self.end {
             // The first transaction ever may come after the repair. A new, empty server then loses its vote.
-            if self.repaired().is_some_and(|quorum| !quorum.iter().all(|server| world.processes.is_complete(*server))) {
+            if self.repaired().is_some_and(|quorum| !quorum.iter().all(|server| world.processes().is_complete(*server)))
+            {
                 return true;
             }
             let answered = match world.last_answer(PROBE) {
@@ -459,14 +475,15 @@ impl SweepDriver {
 
     fn begin_limit_checks(&mut self, world: &mut World) {
         self.phase = Phase::Done;
-        if !self.checks_limits || world.is_broken() {
+        if !self.checks_limits || world.cluster.cx.is_broken() {
             return;
         }
         match self.seed % 4 {
             1 => {
                 let (abandoned, end) = world.abandoned_sessions();
                 if !abandoned.is_empty() {
-                    (self.phase, self.next) = (Phase::Expiry(abandoned, world.leader()), Some(end));
+                    self.phase = Phase::Expiry(abandoned, world.leader());
+                    self.next = Some(end);
                 }
             }
             2 => self.begin_recovery(world, Phase::LastWrite),

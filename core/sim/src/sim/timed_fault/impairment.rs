@@ -1,7 +1,7 @@
 //! What a failure does to single servers and links.
 
 use super::description::FailureSpec;
-use crate::sim::World;
+use crate::sim::cluster::Cluster;
 use crate::sim::command::fault::Fault;
 use crate::sim::command::{ClientId, Command, DiskDamage};
 use crate::sim::deployment::Location;
@@ -26,166 +26,170 @@ pub(super) enum Impairment {
     Wiped(ServerId),
 }
 
-impl World {
-    /// The impairments while a failure is in effect, and the size of those that have one.
-    pub(super) fn impairments_of(&self, failure: &FailureSpec) -> (Vec<Impairment>, u32) {
-        let servers = |of, make: fn(ServerId) -> Impairment| self.servers_at(of).into_iter().map(make).collect();
-        let cuts = |links| both_ways(links, Impairment::Cut);
-        let delays = |links| both_ways(links, Impairment::Delay);
+/// The impairments while a failure is in effect, and the size of those that have one.
+pub(super) fn impairments_of(cluster: &Cluster, failure: &FailureSpec) -> (Vec<Impairment>, u32) {
+    let servers = |of, make: fn(ServerId) -> Impairment| servers_at(cluster, of).into_iter().map(make).collect();
+    let cuts = |links| both_ways(links, Impairment::Cut);
+    let delays = |links| both_ways(links, Impairment::Delay);
 
-        match failure {
-            FailureSpec::Crash(of) => (servers(of, Impairment::Down), 0),
-            FailureSpec::PowerOff(of) => {
-                let mut of_clients = self.links_into(of);
-                of_clients.retain(|(_, to)| matches!(to, Node::Clients(_)));
-                ([servers(of, Impairment::NoPower), servers(of, Impairment::Down), cuts(of_clients)].concat(), 0)
-            }
-            FailureSpec::FullDisk(of) => (servers(of, Impairment::DiskFull), 0),
-            FailureSpec::LostDisk(of) => ([servers(of, Impairment::Down), servers(of, Impairment::Wiped)].concat(), 0),
-            FailureSpec::LossyNetwork { of, percent } => (losses(&self.links_into(of)), *percent),
-            FailureSpec::Pause(of) => (servers(of, Impairment::Paused), 0),
-            FailureSpec::CutOff(of) => (cuts(self.links_into(of)), 0),
-            FailureSpec::CutIncoming(of) => {
-                (self.links_into(of).iter().map(|(a, b)| Impairment::Cut(*a, *b)).collect(), 0)
-            }
-            FailureSpec::SlowDisk { of, delay_ms } => (servers(of, Impairment::DiskDelay), *delay_ms),
-            FailureSpec::SlowNetwork { of, delay_ms } => (delays(self.links_into(of)), *delay_ms),
-            FailureSpec::CutLink(between) | FailureSpec::FlappingLink { between, .. } => {
-                (cuts(self.links_between(between)), 0)
-            }
-            FailureSpec::SlowLink { between, delay_ms } => (delays(self.links_between(between)), *delay_ms),
-            FailureSpec::PauseClient(client) => (Vec::from([Impairment::ClientPaused(*client)]), 0),
-            FailureSpec::ResetLink(_) | FailureSpec::Reconnect { .. } => (Vec::new(), 0),
+    match failure {
+        FailureSpec::Crash(of) => (servers(of, Impairment::Down), 0),
+        FailureSpec::PowerOff(of) => {
+            let mut of_clients = links_into(cluster, of);
+            of_clients.retain(|(_, to)| matches!(to, Node::Clients(_)));
+            ([servers(of, Impairment::NoPower), servers(of, Impairment::Down), cuts(of_clients)].concat(), 0)
+        }
+        FailureSpec::FullDisk(of) => (servers(of, Impairment::DiskFull), 0),
+        FailureSpec::LostDisk(of) => ([servers(of, Impairment::Down), servers(of, Impairment::Wiped)].concat(), 0),
+        FailureSpec::LossyNetwork { of, percent } => (losses(&links_into(cluster, of)), *percent),
+        FailureSpec::Pause(of) => (servers(of, Impairment::Paused), 0),
+        FailureSpec::CutOff(of) => (cuts(links_into(cluster, of)), 0),
+        FailureSpec::CutIncoming(of) => {
+            (links_into(cluster, of).iter().map(|(a, b)| Impairment::Cut(*a, *b)).collect(), 0)
+        }
+        FailureSpec::SlowDisk { of, delay_ms } => (servers(of, Impairment::DiskDelay), *delay_ms),
+        FailureSpec::SlowNetwork { of, delay_ms } => (delays(links_into(cluster, of)), *delay_ms),
+        FailureSpec::CutLink(between) | FailureSpec::FlappingLink { between, .. } => {
+            (cuts(links_between(cluster, between)), 0)
+        }
+        FailureSpec::SlowLink { between, delay_ms } => (delays(links_between(cluster, between)), *delay_ms),
+        FailureSpec::PauseClient(client) => (Vec::from([Impairment::ClientPaused(*client)]), 0),
+        FailureSpec::ResetLink(_) | FailureSpec::Reconnect { .. } => (Vec::new(), 0),
+    }
+}
+
+fn servers_at(cluster: &Cluster, location: &Location) -> Vec<ServerId> {
+    match location {
+        Location::Server(id) => cluster.servers.processes.ids().filter(|other| other == id).collect(),
+        Location::Site(name) => {
+            cluster.cx.options.deployment().into_iter().flat_map(|all| all.servers_in(name)).collect()
         }
     }
+}
 
-    fn servers_at(&self, location: &Location) -> Vec<ServerId> {
-        match location {
-            Location::Server(id) => self.server_ids().filter(|other| other == id).collect(),
-            Location::Site(name) => self.deployment().into_iter().flat_map(|all| all.servers_in(name)).collect(),
+/// It is empty if there is no such location.
+pub(super) fn nodes_at(cluster: &Cluster, location: &Location) -> Vec<Node> {
+    let site = match location {
+        Location::Server(_) => None,
+        Location::Site(name) => cluster.cx.options.deployment().and_then(|deployment| deployment.site_index(name)),
+    };
+    servers_at(cluster, location).into_iter().map(Node::Server).chain(site.map(Node::Clients)).collect()
+}
+
+fn links_into(cluster: &Cluster, location: &Location) -> Vec<(Node, Node)> {
+    let inside = nodes_at(cluster, location);
+    let sites = cluster.cx.options.deployment().map_or(1, |deployment| deployment.sites.len());
+    let all = cluster.servers.processes.ids().map(Node::Server).chain((0..sites).map(Node::Clients));
+    links(&all.filter(|node| !inside.contains(node)).collect::<Vec<_>>(), &inside)
+}
+
+pub(super) fn links_between(cluster: &Cluster, [a, b]: &[Location; 2]) -> Vec<(Node, Node)> {
+    links(&nodes_at(cluster, a), &nodes_at(cluster, b))
+}
+
+/// Whether an impairment is there. A command may have repaired it.
+pub(super) fn is_impaired(cluster: &Cluster, impairment: Impairment) -> bool {
+    let process = |id| cluster.servers.processes.of(id);
+    let link = |from, to| cluster.net.links.get(&(from, to)).copied().unwrap_or_default();
+    match impairment {
+        Impairment::NoPower(id) | Impairment::Down(id) | Impairment::Wiped(id) => {
+            process(id).is_some_and(|p| !p.is_running())
+        }
+        Impairment::DiskFull(id) => process(id).is_some_and(|p| p.disk.full),
+        Impairment::Loss(from, to) => link(from, to).loss > 0,
+        Impairment::Paused(id) => cluster.is_paused(Place::Server(id)),
+        Impairment::ClientPaused(id) => cluster.is_paused(Place::Client(id)),
+        Impairment::DiskDelay(id) => process(id).is_some_and(|p| !p.disk.extra.is_zero()),
+        Impairment::Cut(Node::Server(from), Node::Server(to)) => link(from, to).cut_since.is_some(),
+        Impairment::Delay(Node::Server(from), Node::Server(to)) => !link(from, to).extra.is_zero(),
+        Impairment::Cut(from, to) => cluster.net.topology.client_cuts.contains(&(from, to)),
+        Impairment::Delay(from, to) => cluster.net.topology.client_delays.contains_key(&(from, to)),
+    }
+}
+
+/// Begins an impairment, or changes its size. `both` is for a cut whose other direction begins too.
+pub(super) fn impair(cluster: &mut Cluster, impairment: Impairment, size: u32, both: bool) {
+    let topology = &mut cluster.net.topology;
+    match impairment {
+        Impairment::NoPower(server) => {
+            topology.powered_off.insert(server);
+        }
+        Impairment::Down(server) => cluster.command_if_needed(&Command::Kill { server }),
+        Impairment::Wiped(server) => {
+            cluster.command_if_needed(&Command::Damage { server, what: DiskDamage::Everything });
+        }
+        Impairment::DiskFull(server) => {
+            cluster.command_if_needed(&Command::Fault(Fault::DiskFull { server, full: true }));
+        }
+        Impairment::Loss(from, to) => {
+            let fault = Fault::Unsteady { from, to, jitter_ms: 0, loss_percent: size, copy_percent: 0 };
+            cluster.command_if_needed(&Command::Fault(fault));
+        }
+        Impairment::Paused(server) => cluster.command_if_needed(&Command::Pause { server }),
+        Impairment::ClientPaused(client) => cluster.command_if_needed(&Command::PauseClient { client }),
+        Impairment::DiskDelay(server) => cluster.command_if_needed(&Command::DiskDelay { server, millis: size }),
+        Impairment::Cut(Node::Server(from), Node::Server(to)) => {
+            if !is_impaired(cluster, impairment) {
+                cluster.command_if_needed(&Command::Cut { from, to, both });
+            }
+        }
+        Impairment::Delay(Node::Server(from), Node::Server(to)) => {
+            cluster.command_if_needed(&Command::Delay { from, to, millis: size });
+        }
+        Impairment::Cut(from, to) => {
+            topology.client_cuts.insert((from, to));
+        }
+        Impairment::Delay(from, to) => {
+            topology.client_delays.insert((from, to), Duration::from_millis(size.into()));
         }
     }
+}
 
-    /// It is empty if there is no such location.
-    pub(super) fn nodes_at(&self, location: &Location) -> Vec<Node> {
-        let site = match location {
-            Location::Server(_) => None,
-            Location::Site(name) => self.deployment().and_then(|deployment| deployment.site_index(name)),
-        };
-        self.servers_at(location).into_iter().map(Node::Server).chain(site.map(Node::Clients)).collect()
+/// Ends an impairment, unless a command has done that.
+pub(super) fn end_impairment(cluster: &mut Cluster, impairment: Impairment, both: bool) {
+    if !is_impaired(cluster, impairment) {
+        return;
     }
-
-    fn links_into(&self, location: &Location) -> Vec<(Node, Node)> {
-        let inside = self.nodes_at(location);
-        let sites = self.deployment().map_or(1, |deployment| deployment.sites.len());
-        let all = self.server_ids().map(Node::Server).chain((0..sites).map(Node::Clients));
-        links(&all.filter(|node| !inside.contains(node)).collect::<Vec<_>>(), &inside)
-    }
-
-    pub(super) fn links_between(&self, [a, b]: &[Location; 2]) -> Vec<(Node, Node)> {
-        links(&self.nodes_at(a), &self.nodes_at(b))
-    }
-
-    /// Whether an impairment is there. A command may have repaired it.
-    pub(super) fn has(&self, impairment: Impairment) -> bool {
-        let process = |id| self.processes.of(id);
-        let link = |from, to| self.net.links.get(&(from, to)).copied().unwrap_or_default();
-        match impairment {
-            Impairment::NoPower(id) | Impairment::Down(id) | Impairment::Wiped(id) => {
-                process(id).is_some_and(|p| !p.is_running())
+    match impairment {
+        Impairment::NoPower(server) => {
+            cluster.net.topology.powered_off.remove(&server);
+        }
+        Impairment::Down(server) => cluster.command_if_needed(&Command::Restart { server }),
+        Impairment::Wiped(server) => cluster.clients.measure_empty_start(&cluster.cx, server),
+        Impairment::DiskFull(server) => {
+            cluster.command_if_needed(&Command::Fault(Fault::DiskFull { server, full: false }));
+            if cluster.servers.processes.of(server).is_some_and(|process| process.halted) {
+                cluster.command_if_needed(&Command::Restart { server });
             }
-            Impairment::DiskFull(id) => process(id).is_some_and(|p| p.disk.full),
-            Impairment::Loss(from, to) => link(from, to).loss > 0,
-            Impairment::Paused(id) => self.is_paused(Place::Server(id)),
-            Impairment::ClientPaused(id) => self.is_paused(Place::Client(id)),
-            Impairment::DiskDelay(id) => process(id).is_some_and(|p| !p.disk.extra.is_zero()),
-            Impairment::Cut(Node::Server(from), Node::Server(to)) => link(from, to).cut_since.is_some(),
-            Impairment::Delay(Node::Server(from), Node::Server(to)) => !link(from, to).extra.is_zero(),
-            Impairment::Cut(from, to) => self.net.topology.client_cuts.contains(&(from, to)),
-            Impairment::Delay(from, to) => self.net.topology.client_delays.contains_key(&(from, to)),
+        }
+        Impairment::Paused(server) => cluster.command_if_needed(&Command::Resume { server }),
+        Impairment::ClientPaused(client) => cluster.command_if_needed(&Command::ResumeClient { client }),
+        Impairment::DiskDelay(_) | Impairment::Loss(..) | Impairment::Delay(Node::Server(_), Node::Server(_)) => {
+            impair(cluster, impairment, 0, false);
+        }
+        Impairment::Cut(Node::Server(from), Node::Server(to)) => {
+            cluster.command_if_needed(&Command::Heal { from, to, both })
+        }
+        Impairment::Cut(from, to) => {
+            cluster.net.topology.client_cuts.remove(&(from, to));
+            for (_, sender, receiver) in cluster.net.conns_on(from, to) {
+                cluster.net.unstall(cluster.cx.now, Some(sender), receiver, &mut cluster.cx.queue);
+            }
+        }
+        Impairment::Delay(from, to) => {
+            cluster.net.topology.client_delays.remove(&(from, to));
         }
     }
+}
 
-    /// Begins an impairment, or changes its size. `both` is for a cut whose other direction begins too.
-    pub(super) fn impair(&mut self, impairment: Impairment, size: u32, both: bool) {
-        let topology = &mut self.net.topology;
-        match impairment {
-            Impairment::NoPower(server) => {
-                topology.powered_off.insert(server);
-            }
-            Impairment::Down(server) => self.command_if_needed(&Command::Kill { server }),
-            Impairment::Wiped(server) => {
-                self.command_if_needed(&Command::Damage { server, what: DiskDamage::Everything });
-            }
-            Impairment::DiskFull(server) => {
-                self.command_if_needed(&Command::Fault(Fault::DiskFull { server, full: true }));
-            }
-            Impairment::Loss(from, to) => {
-                let fault = Fault::Unsteady { from, to, jitter_ms: 0, loss_percent: size, copy_percent: 0 };
-                self.command_if_needed(&Command::Fault(fault));
-            }
-            Impairment::Paused(server) => self.command_if_needed(&Command::Pause { server }),
-            Impairment::ClientPaused(client) => self.command_if_needed(&Command::PauseClient { client }),
-            Impairment::DiskDelay(server) => self.command_if_needed(&Command::DiskDelay { server, millis: size }),
-            Impairment::Cut(Node::Server(from), Node::Server(to)) => {
-                if !self.has(impairment) {
-                    self.command_if_needed(&Command::Cut { from, to, both });
+pub(super) fn reset_link(cluster: &mut Cluster, between: &[Location; 2]) {
+    for link in links_between(cluster, between) {
+        match link {
+            (Node::Server(a), Node::Server(b)) => cluster.command_if_needed(&Command::Reset { a, b }),
+            (a, b) => {
+                for (conn, ..) in cluster.net.conns_on(a, b) {
+                    cluster.reset(conn);
                 }
-            }
-            Impairment::Delay(Node::Server(from), Node::Server(to)) => {
-                self.command_if_needed(&Command::Delay { from, to, millis: size });
-            }
-            Impairment::Cut(from, to) => {
-                topology.client_cuts.insert((from, to));
-            }
-            Impairment::Delay(from, to) => {
-                topology.client_delays.insert((from, to), Duration::from_millis(size.into()));
-            }
-        }
-    }
-
-    /// Ends an impairment, unless a command has done that.
-    pub(super) fn end_impairment(&mut self, impairment: Impairment, both: bool) {
-        if !self.has(impairment) {
-            return;
-        }
-        match impairment {
-            Impairment::NoPower(server) => {
-                self.net.topology.powered_off.remove(&server);
-            }
-            Impairment::Down(server) => self.command_if_needed(&Command::Restart { server }),
-            Impairment::Wiped(server) => self.measure_empty_start(server),
-            Impairment::DiskFull(server) => {
-                self.command_if_needed(&Command::Fault(Fault::DiskFull { server, full: false }));
-                if self.processes.of(server).is_some_and(|process| process.halted) {
-                    self.command_if_needed(&Command::Restart { server });
-                }
-            }
-            Impairment::Paused(server) => self.command_if_needed(&Command::Resume { server }),
-            Impairment::ClientPaused(client) => self.command_if_needed(&Command::ResumeClient { client }),
-            Impairment::DiskDelay(_) | Impairment::Loss(..) | Impairment::Delay(Node::Server(_), Node::Server(_)) => {
-                self.impair(impairment, 0, false);
-            }
-            Impairment::Cut(Node::Server(from), Node::Server(to)) => {
-                self.command_if_needed(&Command::Heal { from, to, both })
-            }
-            Impairment::Cut(from, to) => {
-                self.net.topology.client_cuts.remove(&(from, to));
-                for (_, sender, receiver) in self.net.conns_on(from, to) {
-                    self.net.unstall(self.now, Some(sender), receiver, &mut self.queue);
-                }
-            }
-            Impairment::Delay(from, to) => {
-                self.net.topology.client_delays.remove(&(from, to));
-            }
-        }
-    }
-
-    pub(super) fn reset_link(&mut self, between: &[Location; 2]) {
-        for link in self.links_between(between) {
-            match link {
-                (Node::Server(a), Node::Server(b)) => self.command_if_needed(&Command::Reset { a, b }),
-                (a, b) => self.net.conns_on(a, b).into_iter().for_each(|(conn, ..)| self.reset(conn)),
             }
         }
     }

@@ -1,14 +1,15 @@
 //! Begins and ends timed faults. If two of them affect the same server or link, it recovers when both have ended.
 
 use super::description::{FailureSpec, FaultSpec, TimedFaultError};
-use super::impairment::Impairment;
-use super::released::{Failure, TimedFault};
-use crate::sim::World;
+use super::impairment::{
+    Impairment, end_impairment, impair, impairments_of, is_impaired, links_between, nodes_at, reset_link,
+};
+use super::released::Failure;
+use crate::sim::cluster::Cluster;
 use crate::sim::command::Command;
 use crate::sim::command::fault::MAX_DURATION_MS;
 use crate::sim::deployment::MAX_CLIENTS;
 use crate::sim::queue::{Due, Queue};
-use crate::sim::view::Place;
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 use core::time::Duration;
@@ -83,132 +84,121 @@ impl Schedule {
     }
 }
 
-impl World {
-    /// Schedules a timed fault, between two events. Like a command, it is part of what determines a run.
-    ///
-    /// # Errors
-    /// Why it was refused; the world is then as it was.
-    pub fn add_fault(&mut self, fault: &FaultSpec) -> Result<(), TimedFaultError> {
+impl Schedule {
+    /// Schedules a timed fault, between two events.
+    pub fn add_fault(&mut self, cluster: &mut Cluster, fault: &FaultSpec) -> Result<(), TimedFaultError> {
         check_numbers(fault)?;
-        self.check_failure(&fault.what)?;
+        self.check_failure(cluster, &fault.what)?;
 
-        let begins = self.now + millis(fault.after_ms);
+        let begins = cluster.cx.now + millis(fault.after_ms);
         let ends = fault.for_ms.map(|ms| begins + millis(ms));
         let (failure, what) = (fault.what.clone(), Failure::nearest(&fault.what));
-        self.schedule.0.push(ScheduledFault {
-            failure,
-            what,
-            begins,
-            ends,
-            is_in_effect: false,
-            next_change: Some(begins),
-        });
+        self.0.push(ScheduledFault { failure, what, begins, ends, is_in_effect: false, next_change: Some(begins) });
 
-        if begins == self.now {
-            self.on_timed_fault();
+        if begins == cluster.cx.now {
+            self.on_timed_fault(cluster);
         } else {
-            self.queue.push(begins, Due::TimedFault { at: begins });
+            cluster.cx.queue.push(begins, Due::TimedFault { at: begins });
         }
         Ok(())
     }
 
-    /// Like [`World::add_fault`].
-    ///
-    /// # Errors
-    /// Like [`World::add_fault`].
-    pub fn inject(&mut self, fault: &TimedFault) -> Result<(), TimedFaultError> {
-        self.add_fault(&fault.clone().into())
-    }
-
-    pub(crate) fn end_timed_fault(&mut self, index: usize) -> Result<(), TimedFaultError> {
-        if index >= self.schedule.0.len() {
+    pub fn end_timed_fault(&mut self, cluster: &mut Cluster, index: usize) -> Result<(), TimedFaultError> {
+        if index >= self.0.len() {
             return Err(TimedFaultError::NotScheduled(index));
         }
 
-        let before = self.impairments();
-        self.schedule.0.remove(index);
-        self.end_impairments(&before);
+        let before = self.impairments(cluster);
+        self.0.remove(index);
+        self.end_impairments(cluster, &before);
         Ok(())
     }
 
     /// The timed faults that have not ended, in the order of injection.
     pub fn timed_faults(&self) -> &[ScheduledFault] {
-        &self.schedule.0
+        &self.0
     }
 
-    fn check_failure(&self, failure: &FailureSpec) -> Result<(), TimedFaultError> {
-        if self.schedule.0.len() >= MAX_FAULTS {
+    fn check_failure(&self, cluster: &Cluster, failure: &FailureSpec) -> Result<(), TimedFaultError> {
+        if self.0.len() >= MAX_FAULTS {
             return Err(TimedFaultError::TooMany(MAX_FAULTS));
         }
-        if let Some(location) = failure.locations().iter().find(|location| self.nodes_at(location).is_empty()) {
+        if let Some(location) = failure.locations().iter().find(|location| nodes_at(cluster, location).is_empty()) {
             return Err(TimedFaultError::Unknown(location.clone()));
         }
 
         match failure {
-            FailureSpec::Reconnect { .. } if self.deployed.is_none() => Err(TimedFaultError::NoDeployment),
-            FailureSpec::PauseClient(client) if self.client_is_over(*client) => {
+            FailureSpec::Reconnect { .. } if cluster.cx.options.deployed.is_none() => {
+                Err(TimedFaultError::NoDeployment)
+            }
+            FailureSpec::PauseClient(client) if cluster.clients.is_over(*client) => {
                 Err(TimedFaultError::UnknownClient(*client))
             }
-            FailureSpec::ResetLink(between) if self.links_between(between).is_empty() => Err(TimedFaultError::NoEffect),
-            _ if !failure.is_momentary() && self.impairments_of(failure).0.is_empty() => Err(TimedFaultError::NoEffect),
+            FailureSpec::ResetLink(between) if links_between(cluster, between).is_empty() => {
+                Err(TimedFaultError::NoEffect)
+            }
+            _ if !failure.is_momentary() && impairments_of(cluster, failure).0.is_empty() => {
+                Err(TimedFaultError::NoEffect)
+            }
             _ => Ok(()),
         }
     }
 
     /// Begins, changes and ends the faults that are due.
-    pub(in crate::sim) fn on_timed_fault(&mut self) -> (Place, bool) {
-        let before = self.impairments();
-        let begun = self.schedule.advance(self.now, &mut self.queue);
+    pub fn on_timed_fault(&mut self, cluster: &mut Cluster) {
+        let before = self.impairments(cluster);
+        let begun = self.advance(cluster.cx.now, &mut cluster.cx.queue);
 
-        self.end_impairments(&before);
+        self.end_impairments(cluster, &before);
         for failure in &begun {
-            self.begin_failure(failure);
+            self.begin_failure(cluster, failure);
         }
-        (self.first_place(), false)
     }
 
-    fn begin_failure(&mut self, failure: &FailureSpec) {
+    fn begin_failure(&mut self, cluster: &mut Cluster, failure: &FailureSpec) {
         match failure {
-            FailureSpec::ResetLink(between) => self.reset_link(between),
-            FailureSpec::Reconnect { clients } => self.reconnect_load(*clients),
+            FailureSpec::ResetLink(between) => reset_link(cluster, between),
+            FailureSpec::Reconnect { clients } => {
+                cluster.clients.reconnect_load(&mut cluster.cx, &mut cluster.net, &cluster.servers.processes, *clients)
+            }
             lasting => {
-                let (own, _) = self.impairments_of(lasting);
-                for (impairment, size) in self.impairments().iter().filter(|(one, _)| own.contains(one)) {
-                    self.impair(*impairment, *size, own.contains(&impairment.reversed()));
+                let (own, _) = impairments_of(cluster, lasting);
+                for (impairment, size) in self.impairments(cluster).iter().filter(|(one, _)| own.contains(one)) {
+                    impair(cluster, *impairment, *size, own.contains(&impairment.reversed()));
                 }
             }
         }
     }
 
     /// Ends the timed faults that a command has repaired.
-    pub(in crate::sim) fn end_repaired_faults(&mut self, command: &Command) {
-        if self.schedule.0.is_empty() {
+    pub fn end_repaired_faults(&mut self, cluster: &mut Cluster, command: &Command) {
+        if self.0.is_empty() {
             return;
         }
-        let before = self.impairments();
-        let mut faults = core::mem::take(&mut self.schedule.0);
-        faults.retain(|fault| !self.is_repaired(fault, command));
-        self.schedule.0 = faults;
-        self.end_impairments(&before);
+        let before = self.impairments(cluster);
+        let mut faults = core::mem::take(&mut self.0);
+        faults.retain(|fault| !self.is_repaired(cluster, fault, command));
+        self.0 = faults;
+        self.end_impairments(cluster, &before);
     }
 
-    fn is_repaired(&self, fault: &ScheduledFault, command: &Command) -> bool {
+    fn is_repaired(&self, cluster: &Cluster, fault: &ScheduledFault, command: &Command) -> bool {
         // Only one command repairs the links of clients. Otherwise they recover with the rest of their fault.
-        let (mut impairments, _) = self.impairments_of(&fault.failure);
+        let (mut impairments, _) = impairments_of(cluster, &fault.failure);
         impairments.retain(|impairment| !impairment.is_on_client_link());
 
         if fault.is_in_effect && !impairments.is_empty() {
-            !impairments.iter().any(|impairment| self.has(*impairment))
+            !impairments.iter().any(|impairment| is_impaired(cluster, *impairment))
         } else {
-            fault.begins <= self.now && *command == Command::HealAll
+            fault.begins <= cluster.cx.now && *command == Command::HealAll
         }
     }
 
     /// What all faults in effect cause together. Of two delays, the longer one counts.
-    fn impairments(&self) -> BTreeMap<Impairment, u32> {
+    fn impairments(&self, cluster: &Cluster) -> BTreeMap<Impairment, u32> {
         let mut all = BTreeMap::new();
-        for fault in self.schedule.0.iter().filter(|fault| fault.is_in_effect) {
-            let (impairments, size) = self.impairments_of(&fault.failure);
+        for fault in self.0.iter().filter(|fault| fault.is_in_effect) {
+            let (impairments, size) = impairments_of(cluster, &fault.failure);
             for impairment in impairments {
                 let largest = all.entry(impairment).or_insert(size);
                 *largest = size.max(*largest);
@@ -218,13 +208,13 @@ impl World {
     }
 
     /// Ends or reduces the impairments of `before` whose faults are no longer in effect.
-    fn end_impairments(&mut self, before: &BTreeMap<Impairment, u32>) {
-        let after = self.impairments();
+    fn end_impairments(&mut self, cluster: &mut Cluster, before: &BTreeMap<Impairment, u32>) {
+        let after = self.impairments(cluster);
         let ends = |impairment| before.contains_key(&impairment) && !after.contains_key(&impairment);
         for (impairment, size) in before.iter().rev() {
             match after.get(impairment) {
-                None => self.end_impairment(*impairment, ends(impairment.reversed())),
-                Some(smaller) if smaller < size => self.impair(*impairment, *smaller, false),
+                None => end_impairment(cluster, *impairment, ends(impairment.reversed())),
+                Some(smaller) if smaller < size => impair(cluster, *impairment, *smaller, false),
                 Some(_) => {}
             }
         }

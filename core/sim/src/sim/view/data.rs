@@ -62,13 +62,13 @@ impl World {
 
     /// The whole tree of a server, while it runs.
     pub fn tree(&self, server: ServerId) -> Option<&Tree> {
-        let process = self.processes.iter().find(|process| process.id == server)?;
+        let process = self.processes().iter().find(|process| process.id == server)?;
         Some(&process.server.as_ref()?.store().0.tree)
     }
 
     /// The watches that the clients of a server have on a path. The znode need not exist.
     pub fn watches(&self, server: ServerId, path: &str) -> Vec<WatchDetails> {
-        let Some(process) = self.processes.iter().find(|process| process.id == server) else { return Vec::new() };
+        let Some(process) = self.processes().iter().find(|process| process.id == server) else { return Vec::new() };
         let Some(running) = &process.server else { return Vec::new() };
         let watches = &running.store().0.watches;
 

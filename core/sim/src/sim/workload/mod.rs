@@ -101,7 +101,7 @@ impl ClientPool {
         for client in due {
             if world.client_is_over(client) {
                 self.clients.remove(&client);
-                world.forget_client(client);
+                world.cluster.clients.forget(client);
                 continue;
             }
             self.schedule(client, now);

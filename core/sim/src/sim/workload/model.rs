@@ -79,7 +79,7 @@ impl ModelWorkload {
         let tick_ms = world.spec().tick_ms as i32;
         let timeouts = [-1, 0, tick_ms, 2 * tick_ms + 1, 5 * tick_ms, 20 * tick_ms, 40 * tick_ms, i32::MAX];
         if let Some(wished_ms) = self.timeouts.pick(&timeouts) {
-            world.request_timeout(client, *wished_ms);
+            world.cluster.clients.request_timeout(client, *wished_ms);
         }
     }
 

@@ -3,7 +3,6 @@
 use crate::sim::World;
 use crate::sim::check::ledger::{COUNTER, Ledger, QUEUE, SET};
 use crate::sim::command::ClientId;
-use crate::sim::rule::Rule;
 use crate::sim::workload::{ClientPool, Workload, draw_gap, draw_leaves_and_moves};
 use alloc::boxed::Box;
 use alloc::format;
@@ -69,22 +68,7 @@ impl Workload for ObjectWorkload {
 }
 
 impl World {
-    /// From now on, checks the responses to these clients.
-    pub(crate) fn enable_ledger(&mut self) {
-        self.checks.ledger = Some(Default::default());
-    }
-
     fn ledger(&self) -> Option<&Ledger> {
-        self.checks.ledger.as_deref()
-    }
-
-    /// Compares what these clients know with the tree, once all servers agree.
-    pub(crate) fn check_ledger(&mut self) {
-        let tree = self.processes.iter().find_map(|p| p.server.as_ref()).map(|server| &server.store().0.tree);
-        if let (Some(tree), Some(ledger)) = (tree, self.ledger())
-            && let Err(why) = ledger.compare(tree)
-        {
-            self.violate(Rule::ObjectsHold, why);
-        }
+        self.cluster.cx.checks.ledger.as_deref()
     }
 }

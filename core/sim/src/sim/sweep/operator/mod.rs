@@ -83,7 +83,7 @@ impl Operator {
         match self.advance(&step, world) {
             Ok(true) => {
                 (self.began, self.next) = (now, now);
-                (self.committed, self.has_asked) = (world.checks.last_committed(), false);
+                (self.committed, self.has_asked) = (world.checks().last_committed(), false);
             }
             Ok(false) if now < self.began + limit => {
                 self.steps.push_front(step);
@@ -193,14 +193,14 @@ fn reconfigure(world: &mut World, list: &MemberList) -> Result<bool, CommandErro
 /// Whether a voter is stopped, and only new voters have the longest log. A server with the old list can't follow them,
 /// and they don't vote for a shorter log.
 fn is_longest_log_unlisted(world: &World) -> bool {
-    let running = || world.processes.iter().filter_map(|process| Some(process.server.as_ref()?.peer().state()));
+    let running = || world.processes().iter().filter_map(|process| Some(process.server.as_ref()?.peer().state()));
     let is_listed = |id| running().all(|state| state.members.is_voter(id));
     let longest = |listed| {
         let voters = running().filter(|state| state.members.is_voter(state.config.id));
         voters.filter(|state| is_listed(state.config.id) == listed).map(|state| state.history.last()).max()
     };
 
-    let is_one_stopped = world.processes.iter().any(|process| !process.is_running() && is_listed(process.id));
+    let is_one_stopped = world.processes().iter().any(|process| !process.is_running() && is_listed(process.id));
     !world.spec().reconfig && is_one_stopped && longest(false) > longest(true)
 }
 
@@ -233,10 +233,10 @@ fn goal(step: &PlanStep) -> String {
 }
 
 fn serving(world: &World) -> BTreeSet<ServerId> {
-    world.processes.iter().filter(|process| process.serves()).map(|process| process.id).collect()
+    world.processes().iter().filter(|process| process.serves()).map(|process| process.id).collect()
 }
 
 /// A plan names only servers up to [`MACHINES`], and its world has them all.
 fn process(world: &World, server: ServerId) -> &Process {
-    &world.processes[server.0 as usize - 1]
+    &world.processes()[server.0 as usize - 1]
 }

@@ -1,0 +1,78 @@
+//! The clients of a world: those of the user, of a sweep, and of a deployment's load.
+//!
+//! They reach servers only through the network. They look at the processes to choose one.
+
+mod events;
+mod faults;
+pub(super) mod load;
+mod recipes;
+mod reconfig;
+mod requests;
+
+use crate::sim::CommandError;
+use crate::sim::actor::{Actor, Actors};
+use crate::sim::clients::load::LoadClients;
+use crate::sim::command::ClientId;
+use crate::sim::context::Context;
+use crate::sim::queue::Due;
+use crate::sim::typed::view::TranscriptEntry;
+use alloc::boxed::Box;
+use core::time::Duration;
+
+#[derive(Clone, Default)]
+pub(super) struct Clients {
+    pub actors: Actors,
+    load: Option<Box<LoadClients>>,
+}
+
+impl Clients {
+    /// Whether a client's session has ended, or it doesn't exist.
+    pub fn is_over(&self, client: ClientId) -> bool {
+        self.actors.get(&client).is_none_or(|a| a.is_over())
+    }
+
+    /// The number of a client's pending requests.
+    pub fn open_requests(&self, client: ClientId) -> usize {
+        self.actors.get(&client).map_or(0, |a| a.pending_requests.len() + a.waiting.len())
+    }
+
+    /// Whether a client's last request succeeded; `None` while it is pending, or if there was none.
+    pub fn last_answer(&self, client: ClientId) -> Option<bool> {
+        let last = self.transcript(client).filter(|entry| entry.request().is_some()).last()?;
+        last.response().map(|response| !response.has_failed())
+    }
+
+    /// A client's last requests with their responses, oldest first.
+    pub fn transcript(&self, client: ClientId) -> impl Iterator<Item = &TranscriptEntry> {
+        self.actors.get(&client).into_iter().flat_map(|actor| &actor.transcript).map(|exchange| &exchange.entry)
+    }
+
+    /// Removes a client whose session has ended.
+    pub fn forget(&mut self, client: ClientId) {
+        if self.is_over(client) {
+            self.actors.remove(&client);
+        }
+    }
+
+    /// A client whose session hasn't ended.
+    pub fn living(&self, id: ClientId) -> Result<&Actor, CommandError> {
+        match self.actors.get(&id) {
+            None => Err(CommandError::NoSuchClient(id)),
+            Some(actor) if actor.is_over() => Err(CommandError::ClientEnded(id)),
+            Some(actor) => Ok(actor),
+        }
+    }
+
+    /// Checks that a client can carry out commands.
+    pub fn check_awake(&self, id: ClientId) -> Result<(), CommandError> {
+        if self.living(id)?.paused { Err(CommandError::ClientPaused(id)) } else { Ok(()) }
+    }
+
+    /// Makes a client connect to its server after `wait`.
+    fn redial(&mut self, cx: &mut Context, id: ClientId, wait: Duration) {
+        let Some(actor) = self.actors.get_mut(&id) else { return };
+        actor.attempt += 1;
+        let attempt = actor.attempt;
+        cx.queue.push(cx.now + wait, Due::ClientDial { client: id, attempt });
+    }
+}

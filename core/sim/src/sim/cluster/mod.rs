@@ -1,0 +1,83 @@
+//! Joins network, clients and servers: passes each event and each command to the parts that it concerns.
+
+mod connections;
+mod events;
+mod execute;
+mod faults;
+mod foreign_directory;
+mod operation;
+mod steady;
+pub(super) mod upcoming;
+mod validate;
+
+use crate::sim::clients::Clients;
+use crate::sim::command::OPERATOR;
+use crate::sim::context::Context;
+use crate::sim::disk::Media;
+use crate::sim::net::Net;
+use crate::sim::options::Options;
+use crate::sim::servers::Servers;
+use crate::sim::spec::WorldSpec;
+use crate::sim::streams;
+use crate::sim::view::Place;
+use alloc::boxed::Box;
+use zebu_protocol::edition::Edition;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::rng::Rng;
+
+/// Everything that a fault can hit. It doesn't know who gives its commands.
+#[derive(Clone)]
+pub(super) struct Cluster {
+    pub cx: Context,
+    pub net: Net,
+    pub clients: Clients,
+    pub servers: Servers,
+    /// The data directory that a restore of the operator's backup makes.
+    backup: Option<Box<Media>>,
+}
+
+/// The rest of a command, which a cluster can't do by itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum FollowUp {
+    BeginRandomFaults {
+        seed: u64,
+    },
+    StopRandomFaults,
+    /// Another cluster has to run, to make a data directory for the server at `index`.
+    ForeignDirectory {
+        index: usize,
+        epoch: u16,
+        writes: u8,
+    },
+}
+
+impl Cluster {
+    pub fn new(spec: WorldSpec, edition: Edition, ids: &[ServerId]) -> Cluster {
+        let root = Rng::new(spec.seed);
+        let net = Net::new(&spec, edition, root.fork(streams::NETWORK));
+        let mut cx = Context::new(Options::new(spec, edition), ids, root.fork(streams::CONTEXT));
+        let servers = Servers::new(&mut cx, ids, &root);
+
+        Cluster { cx, net, clients: Clients::default(), servers, backup: None }
+    }
+
+    pub fn reseed(&mut self, root: &Rng) {
+        self.net.rng = root.fork(streams::NETWORK);
+        self.cx.rng = root.fork(streams::CONTEXT);
+        for process in self.servers.processes.iter_mut() {
+            process.rng = root.fork(streams::SERVERS + process.id.0.unsigned_abs());
+        }
+    }
+
+    pub fn is_paused(&self, place: Place) -> bool {
+        match place {
+            Place::Server(id) => self.servers.processes.index_of(id).is_some_and(|i| self.servers.processes[i].paused),
+            Place::Client(id) => self.clients.actors.get(&id).is_some_and(|a| a.paused),
+        }
+    }
+
+    /// Whether the operator's last request may still change the members.
+    pub fn is_reconfiguring(&self) -> bool {
+        self.clients.open_requests(OPERATOR) > 0 || !self.servers.processes.is_agreed()
+    }
+}

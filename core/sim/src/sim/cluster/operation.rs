@@ -1,0 +1,135 @@
+//! Carries out what an operator does to configurations and data directories.
+
+use crate::sim::CommandError;
+use crate::sim::cluster::{Cluster, FollowUp};
+use crate::sim::command::{MemberList, Operation, Port};
+use crate::sim::disk::Media;
+use crate::sim::net::ConnKind;
+use crate::sim::process::{Process, Setup};
+use crate::sim::view::Place;
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use zebu_protocol::id::{Epoch, ServerId, Zxid};
+use zebu_protocol::lineage::Lineage;
+
+/// How many epochs a restored ensemble skips, as with `zebu restore`.
+const SKIPPED_EPOCHS: i64 = 1000;
+
+impl Cluster {
+    pub(super) fn check_operation(&self, index: usize, what: &Operation) -> Result<(), CommandError> {
+        let process = &self.servers.processes[index];
+        let (server, media) = (process.id, &process.disk.media);
+        let require = |holds: bool, why| if holds { Ok(()) } else { Err(CommandError::CantOperate { server, why }) };
+        let all_stopped = || require(!self.servers.processes.iter().any(Process::is_running), "stop all servers first");
+
+        match what {
+            Operation::Backup => require(process.serves(), "it doesn't serve clients"),
+            Operation::Reconfig(_) if !self.cx.options.spec.reconfig => Err(CommandError::FixedMembers),
+            Operation::Reconfig(list) => {
+                self.servers.processes.check_list(list).and(require(process.is_running(), "start it first"))
+            }
+            Operation::Stepwise => Ok(()),
+            Operation::Receive { from, port } => {
+                require(self.waiting_message(index, *from, *port).is_some(), "no such message waits")
+            }
+            Operation::Sync => require(process.is_running() && process.disk.is_late, "no sync waits"),
+            _ if process.is_running() => require(false, "stop it first"),
+            Operation::Configure(list) => {
+                self.servers.processes.check_list(list).and(require(list.contains(server), "it isn't listed"))
+            }
+            Operation::ForeignDirectory { epoch: 0, .. } => Err(CommandError::TooLittle { least: 1 }),
+            Operation::Standalone
+            | Operation::ForeignDirectory { .. }
+            | Operation::DeleteLineage
+            | Operation::CopyDirectory => Ok(()),
+            Operation::LeaveBehind => all_stopped(),
+            Operation::PutCopyBack => require(process.copy.is_some(), "copy its directory first"),
+            Operation::DeleteLog(epoch) => {
+                require(media.entries.iter().any(|(zxid, _)| zxid.epoch() == *epoch), "it has no log of that epoch")
+            }
+            Operation::DeleteSnapshot => require(media.snapshot.is_some(), "it has no snapshot"),
+            Operation::Restore => all_stopped().and(require(self.backup.is_some(), "make a backup first")),
+        }
+    }
+
+    fn waiting_message(&self, index: usize, from: ServerId, port: Port) -> Option<(u64, u8)> {
+        self.net.waiting_message(from, self.servers.processes[index].id, |conn, kind| match port {
+            Port::Election => {
+                kind == ConnKind::Election && self.servers.accepts_notification(&self.cx, index, from, conn)
+            }
+            Port::Quorum => kind == ConnKind::Quorum,
+        })
+    }
+
+    pub(super) fn operate(&mut self, index: usize, what: &Operation) -> Option<FollowUp> {
+        self.cx.options.expect_operator();
+        let process = &mut self.servers.processes[index];
+        let server = process.id;
+        match what {
+            Operation::Configure(list) => process.configure(Setup::Listed, list.ensemble(&self.cx.options.spec)),
+            Operation::Standalone => {
+                let alone = MemberList { voters: Vec::from([server]), ..MemberList::default() };
+                process.configure(Setup::Standalone, alone.ensemble(&self.cx.options.spec));
+            }
+            Operation::Reconfig(list) => {
+                self.clients.request_members(&mut self.cx, &mut self.net, &self.servers.processes, server, list)
+            }
+            Operation::ForeignDirectory { epoch, writes } => {
+                return Some(FollowUp::ForeignDirectory { index, epoch: *epoch, writes: *writes });
+            }
+            Operation::Stepwise => self.net.stepwise.push(Place::Server(server)),
+            Operation::Receive { from, port } => {
+                if let Some((conn, end)) = self.waiting_message(index, *from, *port) {
+                    self.net.release_first(self.cx.now, conn, end, &mut self.cx.queue);
+                }
+            }
+            Operation::Sync => self.servers.processes[index].release_sync(self.cx.now, &mut self.cx.queue),
+            Operation::LeaveBehind => {
+                process.disk.media.foreign = true;
+                self.begin_history(Zxid::ZERO);
+            }
+            Operation::CopyDirectory => process.copy = Some(Box::new(process.disk.media.clone())),
+            Operation::PutCopyBack => {
+                if let Some(copy) = process.copy.clone() {
+                    process.disk.replace(*copy);
+                }
+            }
+            Operation::DeleteLog(epoch) => process.disk.delete_log(*epoch),
+            Operation::DeleteSnapshot => process.disk.delete_snapshot(),
+            Operation::DeleteLineage => process.disk.media.lineage = Lineage::default(),
+            Operation::Backup => self.backup = restored_directory(process).map(Box::new),
+            Operation::Restore => {
+                let backup = self.backup.clone()?;
+                let (base, skipped) = (backup.base(), backup.accepted);
+                process.disk.replace(*backup);
+                if self.cx.options.edition.records_identity() {
+                    process.disk.media.lineage = Lineage::of_restore(server, base, skipped, process.rng.next_u64());
+                }
+                self.begin_history(base);
+            }
+        }
+
+        None
+    }
+
+    /// A new history begins with the snapshot at `base`. Clients end, since they remember the old one.
+    fn begin_history(&mut self, base: Zxid) {
+        let Cluster { cx, net, clients, .. } = self;
+        for client in clients.actors.keys().copied().collect::<Vec<_>>() {
+            clients.kill(cx, net, client);
+        }
+        cx.checks.begin_again(cx.options.first_ensemble(), base);
+    }
+}
+
+/// The directory that `zebu restore` makes from a backup of this server: epoch 0, and a zxid from the content.
+fn restored_directory(process: &Process) -> Option<Media> {
+    let mut tree = process.server.as_ref()?.store().0.tree.clone();
+    tree.install_config(Bytes::new(), 0, 0);
+
+    let mut media = Media::default();
+    media.accepted = Epoch(tree.applied().epoch().0 + SKIPPED_EPOCHS);
+    media.snapshot = Some((Zxid::new(Epoch(0), (tree.digest() as u32).max(1)), tree.write_body()));
+    Some(media)
+}

@@ -1,0 +1,104 @@
+//! What every part of a world works with: the time, the queue of events, the trace and the checks.
+
+use crate::sim::Next;
+use crate::sim::check::Checks;
+use crate::sim::model::Model;
+use crate::sim::options::Options;
+use crate::sim::queue::Queue;
+use crate::sim::rule::Rule;
+use crate::sim::typed::trace::{TraceEvent, TraceRecord};
+use alloc::boxed::Box;
+use alloc::string::String;
+use alloc::vec::Vec;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::rng::Rng;
+use zebu_protocol::time::Instant;
+
+#[derive(Clone)]
+pub(crate) struct Context {
+    pub options: Options,
+    pub now: Instant,
+    /// The number of events so far.
+    pub executed: u64,
+    pub queue: Queue,
+    /// The network and each server have random numbers of their own.
+    pub rng: Rng,
+    pub checks: Checks,
+    /// The reference model that checks all answers to clients, if wanted.
+    pub model: Option<Box<Model>>,
+    pub sweep: SweepState,
+    records: Vec<TraceRecord>,
+}
+
+/// What the parts know about the driver of a sweep.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SweepState {
+    /// No driver waits: there is none, it has ended, or it acts at this moment.
+    Off,
+    /// It waits for its next fault or request.
+    Faults,
+    /// It waits before or after the time of faults.
+    Calm,
+}
+
+impl Context {
+    pub fn new(options: Options, servers: &[ServerId], rng: Rng) -> Context {
+        Context {
+            checks: Checks::new(&options.spec, servers),
+            options,
+            now: Instant::ZERO,
+            executed: 0,
+            queue: Queue::default(),
+            rng,
+            model: None,
+            sweep: SweepState::Off,
+            records: Vec::new(),
+        }
+    }
+
+    /// Moves the time to the next event, and takes that from the queue.
+    pub(super) fn advance_to(&mut self, at: Instant, next: Next) {
+        self.now = self.now.max(at);
+        if matches!(next, Next::Queued(_)) {
+            self.queue.pop();
+        }
+    }
+
+    pub fn record(&mut self, event: impl FnOnce() -> TraceEvent) {
+        if self.options.spec.trace {
+            self.records.push(TraceRecord { at: self.now, event_number: self.executed, event: event() });
+        }
+    }
+
+    pub fn take_trace(&mut self) -> Vec<TraceRecord> {
+        core::mem::take(&mut self.records)
+    }
+
+    /// Reports a violation that only a look at the whole run shows.
+    pub fn violate(&mut self, rule: Rule, why: String) {
+        self.checks.violate(rule, why);
+        self.report_violations();
+    }
+
+    pub fn report_violations(&mut self) {
+        if self.checks.has_new_violations() {
+            for (rule, detail) in self.checks.take_new_violations() {
+                self.record(|| TraceEvent::Violation { rule, detail });
+            }
+        }
+    }
+
+    pub fn is_broken(&self) -> bool {
+        self.checks.first().is_some()
+    }
+
+    /// From now on, checks limits and the order in real time too.
+    pub fn enable_limit_checks(&mut self) {
+        self.checks.enable_limits();
+    }
+
+    /// From now on, checks the responses to these clients.
+    pub fn enable_ledger(&mut self) {
+        self.checks.ledger = Some(Default::default());
+    }
+}

@@ -1,0 +1,197 @@
+//! The ways to change a world between two events.
+
+use crate::sim::cluster::{Cluster, FollowUp};
+use crate::sim::command::{ClientId, Command};
+use crate::sim::fault::RandomFaults;
+use crate::sim::initial_state::InitialState;
+use crate::sim::net::dead_connections::DeadConnections;
+use crate::sim::rule::Rule;
+use crate::sim::timed_fault::{FaultSpec, TimedFault, TimedFaultError};
+use crate::sim::typed::released;
+use crate::sim::typed::trace::TraceRecord;
+use crate::sim::{CommandError, PublishedBug, World};
+use alloc::boxed::Box;
+use alloc::string::String;
+use alloc::vec::Vec;
+use zebu_client::client::Credential;
+use zebu_protocol::collections::BTreeSet;
+use zebu_protocol::edition::Edition;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::rng::Rng;
+use zebu_protocol::wire::client::Request;
+
+impl World {
+    /// Carries out a command, between two events.
+    ///
+    /// # Errors
+    /// Why it was refused; the world is then as it was.
+    pub fn command(&mut self, command: &Command) -> Result<(), CommandError> {
+        if let Some(follow_up) = self.cluster.begin_command(command)? {
+            self.follow_up(follow_up);
+        }
+        self.cluster.end_command();
+
+        self.schedule.end_repaired_faults(&mut self.cluster, command);
+        Ok(())
+    }
+
+    fn follow_up(&mut self, follow_up: FollowUp) {
+        match follow_up {
+            FollowUp::BeginRandomFaults { seed } => {
+                self.random_faults = Some(Box::new((seed, RandomFaults::draw_at(seed, self.cluster.cx.now))));
+            }
+            FollowUp::StopRandomFaults => {
+                self.random_faults = None;
+                self.mend_all();
+            }
+            FollowUp::ForeignDirectory { index, epoch, writes } => {
+                self.cluster.install_foreign_directory(index, epoch, writes);
+            }
+        }
+    }
+
+    /// Repairs all links and servers.
+    pub(super) fn mend_all(&mut self) {
+        let _ = self.command(&Command::HealAll);
+        for server in self.server_ids().collect::<Vec<_>>() {
+            self.mend_server(server);
+        }
+    }
+
+    /// Repairs a server's disk and restarts its process.
+    pub(super) fn mend_server(&mut self, server: ServerId) {
+        let _ = self.command(&Command::DiskDelay { server, millis: 0 });
+        self.hang_disk(server, false);
+        let _ = self.command(&Command::Resume { server });
+        self.cluster.servers.clear_disk_fault(server);
+        self.update_config(server);
+        let _ = self.command(&Command::Restart { server });
+    }
+
+    /// Stops a server that has the old configuration. It will restart with the new one.
+    pub(super) fn update_config(&mut self, server: ServerId) {
+        if self.cluster.servers.drop_old_config(&mut self.cluster.cx, server) {
+            let _ = self.command(&Command::Kill { server });
+        }
+    }
+
+    /// Like [`World::add_fault`].
+    ///
+    /// # Errors
+    /// Like [`World::add_fault`].
+    pub fn inject(&mut self, fault: &TimedFault) -> Result<(), TimedFaultError> {
+        self.add_fault(&fault.clone().into())
+    }
+
+    /// The same world with a bug in all servers. To be called before its first event.
+    #[must_use]
+    pub fn with_bug(mut self, bug: Option<PublishedBug>) -> World {
+        self.cluster.cx.options.bug = bug;
+        self
+    }
+
+    /// Whether clients stay on their side of a partition.
+    pub(crate) fn set_clients_stay(&mut self, stay: bool) {
+        self.cluster.cx.options.clients_stay = stay;
+    }
+
+    #[deprecated(note = "renamed to `enable_model`")]
+    pub fn watch_with_model(&mut self) {
+        self.enable_model();
+    }
+
+    /// The events since the last call, if [`WorldSpec::trace`](crate::sim::WorldSpec::trace) is set.
+    pub fn trace(&mut self) -> Vec<crate::sim::trace::TraceRecord> {
+        released(self.typed_trace())
+    }
+
+    /// From now on, checks all responses and events against the model. To be called before the first event.
+    pub fn enable_model(&mut self) {
+        self.cluster.cx.enable_model();
+    }
+
+    /// Schedules a timed fault, between two events. Like a command, it is part of what determines a run.
+    ///
+    /// # Errors
+    /// Why it was refused; the world is then as it was.
+    pub fn add_fault(&mut self, fault: &FaultSpec) -> Result<(), TimedFaultError> {
+        self.schedule.add_fault(&mut self.cluster, fault)
+    }
+
+    #[doc(hidden)]
+    pub fn typed_trace(&mut self) -> Vec<TraceRecord> {
+        self.cluster.cx.take_trace()
+    }
+
+    /// From its next start on, this server is a real one of another release. For tests of mixed ensembles.
+    #[doc(hidden)]
+    pub fn install_edition(&mut self, server: ServerId, edition: Edition) {
+        self.cluster.servers.install_edition(server, edition);
+    }
+
+    /// Compares the trees of all servers that have applied everything committed.
+    pub fn compare_with_model(&mut self) {
+        self.cluster.servers.compare_with_model(&mut self.cluster.cx);
+    }
+
+    pub(super) fn check_log_sizes(&mut self) {
+        self.cluster.servers.check_log_sizes(&mut self.cluster.cx);
+    }
+
+    pub(super) fn kill_client(&mut self, id: ClientId) {
+        let Cluster { cx, net, clients, .. } = &mut self.cluster;
+        clients.kill(cx, net, id);
+    }
+
+    pub(super) fn kill_connections(&mut self, a: ServerId, b: ServerId, both: bool, which: DeadConnections) {
+        self.cluster.net.kill_connections(&mut self.cluster.cx, a, b, both, which);
+    }
+
+    pub(super) fn hang_disk(&mut self, server: ServerId, hangs: bool) {
+        self.cluster.servers.hang_disk(&mut self.cluster.cx, server, hangs);
+    }
+
+    pub(crate) fn begin_with(&mut self, state: &InitialState) {
+        self.cluster.servers.begin_with(&mut self.cluster.cx, state);
+    }
+
+    pub(crate) fn end_timed_fault(&mut self, index: usize) -> Result<(), TimedFaultError> {
+        self.schedule.end_timed_fault(&mut self.cluster, index)
+    }
+
+    pub(crate) fn expect_operator(&mut self) {
+        self.cluster.cx.options.expect_operator();
+    }
+
+    pub(crate) fn violate(&mut self, rule: Rule, why: String) {
+        self.cluster.cx.violate(rule, why);
+    }
+
+    pub(super) fn keep_client_at(&mut self, client: ClientId, allowed: &BTreeSet<ServerId>) {
+        let Cluster { cx, net, clients, servers, .. } = &mut self.cluster;
+        clients.keep_client_at(cx, net, &servers.processes, client, allowed);
+    }
+
+    pub(super) fn authenticate(&mut self, client: ClientId, credential: Credential) {
+        let Cluster { cx, net, clients, servers, .. } = &mut self.cluster;
+        clients.authenticate(cx, net, &servers.processes, client, credential);
+    }
+
+    pub(super) fn request(&mut self, client: ClientId, request: Request, via: Option<ServerId>) {
+        let Cluster { cx, net, clients, servers, .. } = &mut self.cluster;
+        clients.request(cx, net, &servers.processes, client, request, via);
+    }
+
+    pub(super) fn check_ledger(&mut self) {
+        self.cluster.servers.check_ledger(&mut self.cluster.cx);
+    }
+
+    pub(super) fn cut_power(&mut self, ids: &[ServerId]) {
+        let Cluster { cx, net, clients, servers, .. } = &mut self.cluster;
+        servers.cut_power(cx, net, clients, ids);
+    }
+
+    pub(crate) fn reseed(&mut self, root: &Rng) {
+        self.cluster.reseed(root);
+    }
+}

@@ -1,0 +1,21 @@
+//! The time that a deployment's snapshot takes on a link. The simulated tree is small; only its time is large.
+
+use crate::sim::context::Context;
+use crate::sim::net::Net;
+use crate::sim::queue::Due;
+use crate::sim::view::Place;
+use core::time::Duration;
+
+/// How often both ends notice that more of a snapshot has passed.
+pub(crate) const TRANSFER_INTERVAL: Duration = Duration::from_millis(250);
+
+impl Net {
+    /// Keeps a connection busy for the `time` of a snapshot that the end at `from` is about to send.
+    pub fn begin_transfer(&mut self, cx: &mut Context, conn: u64, from: Place, time: Duration) {
+        let Some(towards) = self.conns.get(&conn).map(|c| u8::from(c.ends[0] == from)) else { return };
+        if !time.is_zero() {
+            self.occupy(conn, towards, cx.now + time);
+            cx.queue.push(cx.now + TRANSFER_INTERVAL, Due::Transfer { conn });
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! What the servers are together: their members, their leader, and whether they agree.
+
+use crate::sim::CommandError;
+use crate::sim::context::Context;
+use crate::sim::process::{Processes, Setup};
+use crate::sim::view::Place;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use zebu_protocol::config::{Config, Membership, Reconfig};
+use zebu_protocol::id::ServerId;
+
+impl Processes {
+    /// The servers' ids in order.
+    pub fn ids(&self) -> impl Iterator<Item = ServerId> + '_ {
+        self.iter().map(|p| p.id)
+    }
+
+    /// The position of a server that a command names.
+    pub fn known(&self, server: ServerId) -> Result<usize, CommandError> {
+        self.index_of(server).ok_or(CommandError::NoSuchServer { server, servers: self.len() })
+    }
+
+    /// The place of events that belong to the whole world.
+    pub fn first_place(&self) -> Place {
+        Place::Server(self.ids().next().unwrap_or(ServerId(1)))
+    }
+
+    /// The established leader of the highest epoch that serves.
+    pub fn leader(&self) -> Option<ServerId> {
+        self.leading().map(|(id, _)| id)
+    }
+
+    /// Whether all servers run, serve, and have the same state.
+    pub fn is_agreed(&self) -> bool {
+        let mut states = self.iter().map(|p| {
+            let server = p.server.as_ref().filter(|s| s.service().serving().is_some())?;
+            let (own, tree) = (&server.peer().state().history, &server.store().0.tree);
+            (own.last() == own.committed()).then(|| (own.committed(), tree.digest()))
+        });
+        let Some(Some(first)) = states.next() else { return false };
+        states.all(|state| state == Some(first))
+    }
+
+    /// The state of all servers in one line.
+    pub fn summary(&self) -> String {
+        let each = self.iter().map(|p| match &p.server {
+            None => format!("server {} is down", p.id),
+            Some(server) => {
+                let (peer, own) = (server.peer(), &server.peer().state().history);
+                let serves = if server.service().serving().is_some() { "" } else { ", not serving" };
+                format!(
+                    "server {} is {:?} ({:?}), committed {}, last zxid {}{serves}",
+                    p.id,
+                    peer.server_state(),
+                    peer.phase(),
+                    own.committed(),
+                    own.last()
+                )
+            }
+        });
+        each.collect::<Vec<_>>().join("; ")
+    }
+
+    /// The current configuration: the leader's, or without a leader the newest that any server has.
+    pub fn members(&self, cx: &Context) -> Membership {
+        let running = self.iter().filter_map(|p| p.server.as_ref().map(|s| (p.id, s.peer().members())));
+        let leader = self.leader();
+        let known = running.max_by_key(|(id, members)| (Some(*id) == leader, members.committed.version()));
+        match known {
+            Some((_, members)) => members.clone(),
+            None => Membership { committed: cx.options.first_ensemble(), proposed: None },
+        }
+    }
+
+    /// The members that all servers will have, once those with an older list have restarted.
+    pub fn final_members(&self, cx: &Context) -> Membership {
+        if cx.options.spec.reconfig {
+            self.members(cx)
+        } else {
+            Membership { committed: cx.options.spec.ensemble(), proposed: None }
+        }
+    }
+
+    /// The configuration that a server starts with, updated by what is on its disk.
+    pub fn config_of(&self, cx: &Context, index: usize) -> Config {
+        let process = &self[index];
+        let mut config = cx.options.spec.config(process.id);
+        config.skip_finalize_wait = cx.options.settles_early();
+        if let Some(deployed) = &cx.options.deployed {
+            deployed.configure(&mut config);
+        }
+        if let Some(own) = &process.own_config {
+            config.ensemble = own.clone();
+        }
+        config.standalone = process.setup == Setup::Standalone;
+        match process.setup {
+            Setup::Listed if cx.options.spec.reconfig => config.reconfig = Reconfig::Enabled { least: 1 },
+            Setup::Standalone if cx.options.spec.reconfig => config.reconfig = Reconfig::Alone,
+            Setup::World | Setup::Listed | Setup::Standalone => {}
+        }
+        if let Some(members) = &process.disk.media.members {
+            config.ensemble = members.committed.clone();
+            config.proposed.clone_from(&members.proposed);
+        }
+        config
+    }
+}

@@ -1,0 +1,265 @@
+//! Damaged disks: makes the files that a real server would have, corrupts a byte, and reads them with the code of the
+//! real server. The result decides how the simulated server starts.
+
+use crate::sim::command::DiskDamage;
+use crate::sim::context::Context;
+use crate::sim::disk::{Disk, Media};
+use crate::sim::servers::Servers;
+use crate::sim::typed::trace::TraceEvent;
+use alloc::string::{String, ToString};
+use bytes::{Bytes, BytesMut};
+use zebu_protocol::disk::snapshot::{Snapshot, SnapshotWriter};
+use zebu_protocol::disk::survey::{Survey, survey};
+use zebu_protocol::disk::txn_log::{self, LogEnd, LogScanner};
+use zebu_protocol::disk_integrity::DiskIntegrity;
+use zebu_protocol::id::Zxid;
+use zebu_protocol::tree::replay::Replay;
+use zebu_protocol::wire::txn::Txn;
+
+impl Servers {
+    /// Reads a server's damaged disk before it starts, and falls back to an older snapshot if the newest one is
+    /// damaged. Returns what the server knows about its loss, if it has lost data.
+    ///
+    /// # Errors
+    /// Damage was not detected, or there is damage that no fault has caused.
+    pub(super) fn read_damaged_disk(
+        &mut self,
+        cx: &mut Context,
+        index: usize,
+    ) -> Result<Option<DiskIntegrity>, String> {
+        let process = &mut self.processes[index];
+        let newest = process.disk.media.base();
+        let mut unreadable = false;
+        if process.disk.is_damaged(DiskDamage::NewestSnapshot) {
+            let Some(why) = snapshot_fault(&process.disk.media) else {
+                return Err("a damaged snapshot was not detected".into());
+            };
+            unreadable = !process.disk.fall_back();
+            let (server, used) = (process.id, if unreadable { Zxid::ZERO } else { process.disk.media.base() });
+            cx.record(|| TraceEvent::SnapshotRefused { server, refused: newest, why, used });
+        }
+
+        if self.has_gap(cx, &self.processes[index].disk.media)? {
+            if !cx.options.has_operator {
+                return Err("its log lacks transactions, though no file was deleted".into());
+            }
+            unreadable = true;
+        }
+
+        let disk = &mut self.processes[index].disk;
+        if !(unreadable || disk.has_corruption() || disk.media.lost_data || disk.torn.is_some()) {
+            return Ok(None);
+        }
+        let file = log_file(disk);
+        let torn = disk.torn.as_deref().cloned();
+        let seen = torn.is_some() || matches!(LogScanner::new(file.clone()).finish(), LogEnd::Damaged { .. });
+        if disk.has_corruption() && !seen {
+            return Err("a damaged log was not detected".into());
+        }
+        let files = disk.media.entries.front().map(|(zxid, _)| (*zxid, file)).into_iter().chain(torn);
+        let Survey { known, end } = survey(newest, files, Some((disk.media.accepted, disk.media.current)));
+        // The damaged files may be gone while the lost data isn't recovered yet.
+        let still_there = unreadable || seen;
+        disk.media.lost_data = true;
+        Ok(Some(match end {
+            Some(last) if still_there => DiskIntegrity::Damaged { last },
+            Some(_) | None => DiskIntegrity::lost(known),
+        }))
+    }
+
+    /// Whether zxids or digests show that the log lacks transactions.
+    fn has_gap(&self, cx: &Context, media: &Media) -> Result<bool, String> {
+        // The tree of a real ensemble may be filtered, and then matches no digest.
+        if cx.options.origin.is_some() {
+            return Ok(false);
+        }
+
+        let (mut replay, mut last) = (Replay::new(cx.options.snapshot_tree(media)?), media.base());
+        for (zxid, entry) in &media.entries {
+            if !zxid.follows(last) {
+                return Ok(true);
+            }
+            last = *zxid;
+            replay.push(Txn::decode(entry.clone()).map_err(|e| e.to_string())?, entry.clone());
+        }
+        Ok(replay.mismatch().is_some())
+    }
+}
+
+/// The error when the newest snapshot is read with a corrupted byte.
+fn snapshot_fault(media: &Media) -> Option<String> {
+    let (_, body) = media.snapshot.as_ref()?;
+    let mut file = BytesMut::from(&SnapshotWriter::around(body, None)[..]);
+    let middle = file.len() / 2;
+    file[middle] ^= 1;
+    Snapshot::open(file.freeze()).err().map(|e| e.to_string())
+}
+
+/// The log file, with a corrupted byte in each damaged record.
+fn log_file(disk: &Disk) -> Bytes {
+    let mut file = BytesMut::new();
+    txn_log::put_header(&mut file);
+    for (zxid, txn) in &disk.media.entries {
+        txn_log::put_record(&mut file, txn);
+        if disk.is_corrupted(*zxid) {
+            let inside = file.len() - txn.len() / 2 - 1;
+            file[inside] ^= 1;
+        }
+    }
+    file.freeze()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sim::World;
+    use crate::sim::command::{ClientId, Command};
+    use crate::sim::{CommandError, WorldSpec};
+    use alloc::format;
+    use alloc::vec::Vec;
+    use core::time::Duration;
+    use zebu_protocol::id::ServerId;
+    use zebu_protocol::protocol_event::ProtocolEvent;
+    use zebu_protocol::time::Instant;
+
+    /// Three servers with eleven transactions.
+    fn written(snap_count: u32) -> World {
+        let mut world =
+            World::new(WorldSpec { servers: 3, seed: 5, snap_count, session_ms: 60_000, ..WorldSpec::default() });
+        world.run_until(Instant::ZERO + Duration::from_secs(3));
+        let client = ClientId(0);
+        world.command(&Command::Connect { client, server: ServerId(1) }).unwrap();
+        for n in 0..10 {
+            world.run_until(world.now() + Duration::from_millis(300));
+            world.command(&Command::Ask { client, line: format!("create /n{n}"), via: None }).unwrap();
+        }
+        world.run_until(world.now() + Duration::from_secs(1));
+        world
+    }
+
+    #[test]
+    fn a_server_with_a_damaged_snapshot_uses_the_one_before_it() {
+        let mut world = written(4);
+        let server = ServerId(1);
+        let before = world.view().servers[0].clone();
+        assert!(before.snapshot > Zxid::ZERO);
+        let damage = Command::Damage { server, what: DiskDamage::NewestSnapshot };
+        assert_eq!(world.command(&damage), Err(CommandError::Running(server)));
+        world.command(&Command::Kill { server }).unwrap();
+        world.command(&damage).unwrap();
+        world.typed_trace();
+        world.command(&Command::Restart { server }).unwrap();
+        let trace = world.typed_trace();
+        let refused = trace.iter().any(|r| {
+            matches!(&r.event, TraceEvent::SnapshotRefused { refused, used, .. }
+            if *refused == before.snapshot && *used < before.snapshot)
+        });
+        assert!(refused, "{trace:?}");
+        world.run_until(world.now() + Duration::from_secs(3));
+        let after = &world.view().servers[0];
+        assert_eq!((after.committed, after.tree_digest), (before.committed, before.tree_digest));
+        assert_eq!(world.checks().first(), None);
+    }
+
+    /// The events about data loss at server 1.
+    fn data_loss_events(world: &mut World) -> Vec<String> {
+        let about = |record: &crate::sim::typed::trace::TraceRecord| match &record.event {
+            TraceEvent::Note {
+                server: ServerId(1),
+                what: note @ (ProtocolEvent::IntegrityLost { .. } | ProtocolEvent::IntegrityRestored { .. }),
+            } => Some(note.to_string()),
+            _ => None,
+        };
+        world.typed_trace().iter().filter_map(about).collect()
+    }
+
+    #[test]
+    fn a_server_with_a_damaged_disk_recovers_from_the_leader_and_votes_again() {
+        for (what, says) in [
+            (DiskDamage::MiddleOfLog, Some("can't be read completely (history up to 1:11)")),
+            (DiskDamage::NewestSnapshot, Some("can't be read completely (history up to 1:11)")),
+            // The disk doesn't show a loss. The server learns of it from the others.
+            (DiskDamage::Everything, None),
+        ] {
+            let mut world = written(if what == DiskDamage::NewestSnapshot { 4 } else { 1000 });
+            let server = ServerId(1);
+            let before = world.view().servers[0].clone();
+            world.command(&Command::Kill { server }).unwrap();
+            if what == DiskDamage::NewestSnapshot {
+                // Only the newest snapshot is left, without an older log.
+                world.cluster.servers.processes[0].disk.forget_older();
+            }
+            world.command(&Command::Damage { server, what }).unwrap();
+            world.typed_trace();
+            world.command(&Command::Restart { server }).unwrap();
+            world.run_until(world.now() + Duration::from_secs(3));
+            let said = data_loss_events(&mut world);
+            match says {
+                None => assert_eq!(said, Vec::<String>::new()),
+                Some(says) => {
+                    assert!(
+                        said[0].contains(says) && said[1].contains("recovery from data loss is complete"),
+                        "{what:?}: {said:?}"
+                    );
+                }
+            }
+            let after = world.view().servers[0].clone();
+            assert_eq!((after.committed, after.tree_digest), (before.committed, before.tree_digest), "{what:?}");
+            // It votes again: without the old leader, it and the third server elect a new one.
+            let leader = world.leader().unwrap();
+            world.command(&Command::Kill { server: leader }).unwrap();
+            world.run_until(world.now() + Duration::from_secs(5));
+            assert!(world.leader().is_some_and(|next| next != leader), "{what:?}");
+            assert_eq!(world.view().servers[0].tree_digest, before.tree_digest);
+            // And its disk has everything again.
+            world.command(&Command::Kill { server }).unwrap();
+            world.typed_trace();
+            world.command(&Command::Restart { server }).unwrap();
+            assert_eq!(data_loss_events(&mut world), Vec::<String>::new());
+            world.run_until(world.now() + Duration::from_secs(5));
+            assert_eq!(world.checks().first(), None, "{what:?}");
+        }
+    }
+
+    #[test]
+    fn a_server_with_an_empty_disk_can_not_elect_a_leader_without_the_lost_data() {
+        // The acknowledged transaction is on servers 1 and 2; server 3 was down. Then server 2 stops, and server 1
+        // restarts with an empty disk. Servers 1 and 3 don't have the transaction, so they must not elect a leader.
+        let mut world = World::new(WorldSpec { servers: 3, seed: 7, session_ms: 60_000, ..WorldSpec::default() });
+        world.run_until(Instant::ZERO + Duration::from_secs(3));
+        world.command(&Command::Kill { server: ServerId(3) }).unwrap();
+        world.run_until(world.now() + Duration::from_secs(3));
+        let client = ClientId(0);
+        world.command(&Command::Connect { client, server: ServerId(1) }).unwrap();
+        world.run_until(world.now() + Duration::from_millis(500));
+        world.command(&Command::Ask { client, line: "create /kept 1".into(), via: None }).unwrap();
+        world.run_until(world.now() + Duration::from_secs(1));
+        let kept = world.view().servers[1].tree_digest;
+        for server in [1, 2] {
+            world.command(&Command::Kill { server: ServerId(server) }).unwrap();
+        }
+        world.command(&Command::Damage { server: ServerId(1), what: DiskDamage::Everything }).unwrap();
+        for server in [1, 3] {
+            world.command(&Command::Restart { server: ServerId(server) }).unwrap();
+        }
+        world.run_until(world.now() + Duration::from_secs(20));
+        assert_eq!(world.leader(), None);
+        world.command(&Command::Restart { server: ServerId(2) }).unwrap();
+        world.run_until(world.now() + Duration::from_secs(10));
+        for server in world.view().servers {
+            assert_eq!(server.tree_digest, kept, "server {}", server.id);
+        }
+        assert_eq!(world.checks().first(), None);
+    }
+
+    #[test]
+    fn a_missing_file_can_not_be_damaged() {
+        let mut world = World::new(WorldSpec { servers: 3, ..WorldSpec::default() });
+        world.run_until(Instant::ZERO + Duration::from_secs(3));
+        let server = ServerId(2);
+        world.command(&Command::Kill { server }).unwrap();
+        for what in [DiskDamage::NewestSnapshot, DiskDamage::MiddleOfLog] {
+            assert_eq!(world.command(&Command::Damage { server, what }), Err(CommandError::NothingToDamage(server)));
+        }
+    }
+}

@@ -1,0 +1,52 @@
+//! Configurations that differ for a while: an ensemble without dynamic reconfiguration grows by one server. The new
+//! server has the new configuration. The others get it when they are restarted, one after another.
+
+use crate::sim::context::Context;
+use crate::sim::servers::Servers;
+use crate::sim::typed::trace::TraceEvent;
+use alloc::format;
+use core::time::Duration;
+use zebu_protocol::config::Ensemble;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::time::Instant;
+
+/// Without faults, an ensemble has a leader by then.
+const MAX_START_TIME: Instant = Instant(Duration::from_secs(10).as_micros() as u64);
+
+impl Servers {
+    /// The last voter is new, and the others don't have it in their configuration yet.
+    ///
+    /// The old ensemble must have an odd number of voters. Then every quorum of the new configuration contains one of
+    /// the old, and any two quorums have a server in common, whichever configuration they belong to.
+    pub fn begin_to_grow(&mut self, cx: &mut Context) {
+        let (all, new) = (cx.options.spec.ensemble(), ServerId(cx.options.spec.servers.into()));
+        debug_assert!(
+            !cx.options.spec.reconfig && cx.options.spec.servers.is_multiple_of(2),
+            "an odd number of voters grows by one"
+        );
+        let before = all.members().filter(|(id, _)| *id != new).map(|(id, member)| (id, member.clone()));
+        let before = Ensemble::new(before.collect());
+        for process in self.processes.iter_mut().filter(|process| process.id != new) {
+            process.own_config = Some(before.clone());
+        }
+        cx.checks.begins_with(before);
+    }
+
+    /// Whether the old voters have served for a while. A new server among others with empty disks would be a first
+    /// start.
+    pub fn may_grow(&self, cx: &Context) -> bool {
+        cx.now >= MAX_START_TIME
+            || (1..cx.options.spec.servers).all(|id| self.processes.has_history(ServerId(id.into())))
+    }
+
+    /// Gives a server the new configuration for its next start. Returns whether it had the old one.
+    pub fn drop_old_config(&mut self, cx: &mut Context, server: ServerId) -> bool {
+        let Some(process) = self.processes.of_mut(server) else { return false };
+        if cx.options.spec.reconfig || process.own_config.take().is_none() {
+            return false;
+        }
+
+        cx.record(|| TraceEvent::Failure { what: format!("server {server} gets the new configuration") });
+        true
+    }
+}

@@ -1,0 +1,131 @@
+//! The servers of a world, with their disks and ports. This part does what the native driver does for a real server.
+//!
+//! It reaches clients only through the network. It looks at them to describe and check what a server does, and tells
+//! them what the load measures.
+
+pub(super) mod client_port;
+mod connections;
+mod crash;
+mod disk_damage;
+mod effects;
+mod election_port;
+mod faults;
+mod limits;
+mod member_lists;
+pub(super) mod published_bug;
+mod snapshots;
+mod stall;
+mod start;
+mod sync_from_disk;
+mod view;
+
+use crate::sim::clients::Clients;
+use crate::sim::context::Context;
+use crate::sim::net::Net;
+use crate::sim::process::{Process, Processes};
+use crate::sim::queue::Due;
+use crate::sim::rule::Rule;
+use crate::sim::spec::{StartMode, WorldSpec};
+use crate::sim::{CommandError, streams};
+use alloc::collections::VecDeque;
+use alloc::format;
+use alloc::vec::Vec;
+use core::time::Duration;
+use zebu_protocol::config::{Ensemble, Member, MemberKind};
+use zebu_protocol::edition::Edition;
+use zebu_protocol::effect::Effects;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::input::Input;
+use zebu_protocol::rng::Rng;
+use zebu_protocol::time::Instant;
+use zebu_stream::origin::MAX_SERVERS;
+
+#[derive(Clone)]
+pub(super) struct Servers {
+    pub processes: Processes,
+    /// The inputs that the current server has yet to get. It is empty between events.
+    inputs: VecDeque<Input>,
+    /// Kept between steps to reuse its memory.
+    fx: Effects,
+}
+
+impl Servers {
+    /// Makes the machines, and schedules the start of their servers.
+    pub fn new(cx: &mut Context, ids: &[ServerId], root: &Rng) -> Servers {
+        let spec = &cx.options.spec;
+        let mut clocks = root.fork(streams::CLOCKS);
+        let process =
+            |id: &ServerId| Process::new(*id, spec.drift(&mut clocks), root.fork(streams::SERVERS + id.0 as u64));
+        let processes = Processes::new(ids.iter().map(process).collect());
+
+        for (position, server) in (0..).zip(ids) {
+            let wait_ms = match spec.start {
+                StartMode::All => 0,
+                StartMode::None => break,
+                StartMode::Staggered { gap_ms } => u64::from(gap_ms) * position,
+            };
+            cx.queue.push(Instant::ZERO + Duration::from_millis(wait_ms), Due::Start { server: *server });
+        }
+
+        let fx = if spec.trace { Effects::new() } else { Effects::quiet() };
+        Servers { processes, inputs: VecDeque::new(), fx }
+    }
+
+    pub fn check_new_server(&self, cx: &Context) -> Result<(), CommandError> {
+        match self.processes.len() {
+            _ if !cx.options.spec.reconfig => Err(CommandError::FixedMembers),
+            most @ MAX_SERVERS.. => Err(CommandError::TooManyServers { most }),
+            _ => Ok(()),
+        }
+    }
+
+    pub fn new_server(&mut self, cx: &mut Context, net: &mut Net, clients: &mut Clients) {
+        let id = ServerId(self.processes.len() as i64 + 1);
+        let mut rng = Rng::new(cx.options.spec.seed).fork(streams::SERVERS + id.0 as u64);
+        let drift = cx.options.spec.drift(&mut rng);
+        let mut process = Process::new(id, drift, rng);
+        // The configuration that an operator would write: the current members and the new server.
+        let mut members: Vec<(ServerId, Member)> =
+            self.processes.members(cx).committed.members().map(|(id, member)| (id, member.clone())).collect();
+        members.push((id, WorldSpec::member(id, MemberKind::Participant, true)));
+        process.own_config = Some(Ensemble::new(members.into_iter().collect()));
+        self.processes.push(process);
+        cx.checks.new_server(id);
+        self.start(cx, net, clients, self.processes.len() - 1);
+    }
+
+    /// From its next start on, this server is a real one of another release.
+    pub fn install_edition(&mut self, server: ServerId, edition: Edition) {
+        if let Some(index) = self.processes.index_of(server) {
+            self.processes[index].edition = Some(edition);
+        }
+    }
+
+    /// Compares the trees of all servers that have applied everything committed.
+    pub fn compare_with_model(&self, cx: &mut Context) {
+        let committed = cx.checks.committed();
+        for index in 0..self.processes.len() {
+            let process = &self.processes[index];
+            let Some(server) = process.server.as_ref().filter(|s| s.service().serving().is_some()) else { continue };
+            let Some(model) = cx.model.as_ref().filter(|model| model.placed() == committed) else { continue };
+            let tree = &server.store().0.tree;
+            if tree.applied().0 != model.last() {
+                continue;
+            }
+            if let Err((rule, why)) = model.compare(tree) {
+                let why = format!("server {}: {why}", process.id);
+                cx.violate(rule, why);
+            }
+        }
+    }
+
+    /// Compares what these clients know with the tree, once all servers agree.
+    pub fn check_ledger(&self, cx: &mut Context) {
+        let tree = self.processes.iter().find_map(|p| p.server.as_ref()).map(|server| &server.store().0.tree);
+        if let (Some(tree), Some(ledger)) = (tree, &cx.checks.ledger)
+            && let Err(why) = ledger.compare(tree)
+        {
+            cx.violate(Rule::ObjectsHold, why);
+        }
+    }
+}

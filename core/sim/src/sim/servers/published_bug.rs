@@ -1,0 +1,133 @@
+//! Published bugs of Apache ZooKeeper, planted between a simulated server and its disk. The protocol's code doesn't
+//! know them, so a real server has no way to switch one on.
+
+use crate::sim::context::Context;
+use crate::sim::process::Process;
+use crate::sim::servers::Servers;
+use crate::sim::typed::view::ServerView;
+use zebu_protocol::effect::Record;
+use zebu_protocol::id::Lsn;
+use zebu_protocol::input::Input;
+use zebu_protocol::protocol_event::PhaseName;
+use zebu_protocol::wire::notification::ServerState;
+
+/// A bug that simulated followers can have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum PublishedBug {
+    /// ZOOKEEPER-4643: a follower stores the new epoch before the transactions that it has missed.
+    EpochBeforeHistory,
+    /// ZOOKEEPER-4646: a follower acknowledges NEWLEADER while these transactions still wait in its memory.
+    AckBeforeHistory,
+    /// ZOOKEEPER-4882: a follower keeps running after a disk error, and rejoins with what it has in memory.
+    RejoinAfterDiskError,
+}
+
+impl PublishedBug {
+    /// All bugs, in the order of their numbers.
+    pub const ALL: &[PublishedBug] =
+        &[PublishedBug::EpochBeforeHistory, PublishedBug::AckBeforeHistory, PublishedBug::RejoinAfterDiskError];
+
+    /// Its name in Apache's issue tracker.
+    pub const fn name(self) -> &'static str {
+        match self {
+            PublishedBug::EpochBeforeHistory => "ZOOKEEPER-4643",
+            PublishedBug::AckBeforeHistory => "ZOOKEEPER-4646",
+            PublishedBug::RejoinAfterDiskError => "ZOOKEEPER-4882",
+        }
+    }
+
+    /// The bug with this name, in any case, or with this number.
+    pub fn named(name: &str) -> Option<PublishedBug> {
+        let is_meant = |own: &str| own.eq_ignore_ascii_case(name) || own.strip_prefix("ZOOKEEPER-") == Some(name);
+        PublishedBug::ALL.iter().copied().find(|bug| is_meant(bug.name()))
+    }
+}
+
+impl Servers {
+    /// Passes a record to a server's disk.
+    pub(super) fn store(&mut self, cx: &Context, index: usize, lsn: Lsn, record: Record) {
+        let process = &mut self.processes[index];
+        match cx.options.bug {
+            Some(PublishedBug::EpochBeforeHistory) => return process.store_epoch_first(lsn, record),
+            Some(PublishedBug::AckBeforeHistory) if matches!(record, Record::CurrentEpoch(_)) => {
+                let is_logging = process.disk.waiting().0.any(|waiting| matches!(waiting, Record::Txn { .. }));
+                if is_logging && process.follows() {
+                    self.inputs.push_back(Input::Synced { upto: lsn });
+                }
+            }
+            _ => {}
+        }
+        process.disk.store(lsn, record);
+    }
+
+    /// Lets the bug act after a step of a server.
+    pub(super) fn continue_bug(&mut self, cx: &Context, index: usize) {
+        let process = &mut self.processes[index];
+        match cx.options.bug {
+            Some(PublishedBug::EpochBeforeHistory) if !process.awaits_epoch() => {
+                for (lsn, record) in process.held_records.drain(..) {
+                    process.disk.store(lsn, record);
+                }
+            }
+            // Apache's server starts a new thread for its log with each role.
+            Some(PublishedBug::RejoinAfterDiskError) if !process.follows() => {
+                if let Some(server) = &process.server
+                    && process.disk.forget_failure()
+                {
+                    self.inputs.push_back(Input::Synced { upto: server.peer().state().last_lsn });
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Whether a server is not told that its disk has failed.
+    pub(super) fn hides_disk_error(&self, cx: &Context, index: usize) -> bool {
+        cx.options.bug == Some(PublishedBug::RejoinAfterDiskError) && self.processes[index].follows()
+    }
+
+    /// Whether a server has acknowledged records that have not left its memory. A crash loses all of them.
+    pub(super) fn has_acknowledged_early(&self, cx: &Context, index: usize) -> bool {
+        let Process { server: Some(server), disk, .. } = &self.processes[index] else { return false };
+        cx.options.bug == Some(PublishedBug::AckBeforeHistory) && disk.is_waiting(server.peer().state().synced)
+    }
+}
+
+impl Process {
+    /// With a bug, a server is wrong about what is durable.
+    pub(super) fn show_real_disk(&self, view: &mut ServerView) {
+        let media = &self.disk.media;
+        view.synced = view.synced.min(media.last());
+        for cell in &mut view.log {
+            cell.synced &= cell.zxid <= media.base() || media.entry(cell.zxid).is_some();
+        }
+    }
+
+    fn follows(&self) -> bool {
+        self.server.as_ref().is_some_and(|server| server.peer().server_state() == ServerState::Following)
+    }
+
+    /// Whether it synchronises with a leader whose epoch is not yet the current one on its disk.
+    fn awaits_epoch(&self) -> bool {
+        let synchronizes = self.server.as_ref().is_some_and(|own| own.peer().phase() == PhaseName::Synchronization);
+        synchronizes && self.follows() && self.disk.media.current < self.disk.media.accepted
+    }
+
+    /// Holds the history back until the epoch is durable.
+    fn store_epoch_first(&mut self, lsn: Lsn, record: Record) {
+        let first_held = self.held_records.first().map(|(first, _)| *first);
+        match (first_held, &record) {
+            (None, Record::Txn { .. }) if self.awaits_epoch() => self.held_records.push((lsn, record)),
+            (None, _) => self.disk.store(lsn, record),
+            (Some(first), Record::CurrentEpoch(_)) => {
+                // With these numbers, the acknowledgement still waits for both. Only the order on the disk is wrong.
+                self.disk.store(Lsn(first.0 - 1), record);
+                if let Some((last, _)) = self.held_records.last_mut() {
+                    *last = lsn;
+                }
+            }
+            (Some(_), _) => self.held_records.push((lsn, record)),
+        }
+    }
+}

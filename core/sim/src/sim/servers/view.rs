@@ -1,0 +1,186 @@
+//! Builds the view of a server.
+
+use crate::sim::context::Context;
+use crate::sim::describe;
+use crate::sim::process::Process;
+use crate::sim::servers::Servers;
+use crate::sim::typed::view::{LogCell, ProtocolFigures, ServerView, TransactionCache};
+use crate::sim::view::{ConfigView, DiskView, DisplayState, MembersView, ServerDetails, SessionView, data};
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use zebu_protocol::config::{Ensemble, MemberKind, Membership};
+use zebu_protocol::disk::txn_log::{HEADER_SIZE, RECORD_OVERHEAD, padded_size};
+use zebu_protocol::id::Zxid;
+use zebu_protocol::server::{Server, Unshared};
+use zebu_protocol::status::Timer;
+use zebu_protocol::wire::notification::ServerState;
+
+impl Servers {
+    pub fn view(&self, cx: &Context, index: usize, cache: &mut TransactionCache) -> ServerView {
+        let (process, known) = (&self.processes[index], self.processes.config_of(cx, index));
+        let members = match &process.server {
+            Some(server) => server.peer().members().clone(),
+            None => Membership { committed: known.ensemble, proposed: known.proposed },
+        };
+        let kind = members.committed.member(process.id).map_or(MemberKind::Observer, |m| m.kind);
+        let media = &process.disk.media;
+        // What a crash has taken from the disk is gone, committed or not.
+        let committed = process.committed.min(media.last()).max(media.base());
+        let mut view = ServerView {
+            id: process.id,
+            kind,
+            state: DisplayState::Down,
+            paused: process.paused,
+            phase: None,
+            epoch: media.current,
+            accepted: media.accepted,
+            current: media.current,
+            leader: None,
+            serving: false,
+            round: 0,
+            vote: None,
+            ballots: Vec::new(),
+            logged: media.last(),
+            synced: media.last(),
+            committed,
+            snapshot: media.base(),
+            log: Vec::new(),
+            outstanding: Vec::new(),
+            quorum: members.quorum_size(),
+            tree_digest: 0,
+            tree: Vec::new(),
+            sessions: Vec::new(),
+            deadline: None,
+            details: ServerDetails {
+                disk: disk_view(process),
+                members: cx.options.spec.reconfig.then(|| members_view(&members)),
+                ..ServerDetails::default()
+            },
+            protocol: None,
+            figures: ProtocolFigures::default(),
+        };
+        match &process.server {
+            Some(server) => self.add_running(cx, &mut view, process, server, cache),
+            None => {
+                let cell = |(zxid, txn): &(Zxid, Bytes)| LogCell {
+                    zxid: *zxid,
+                    transaction: cache.decode(*zxid, txn),
+                    synced: true,
+                    acked: *zxid <= committed,
+                    committed: *zxid <= committed,
+                };
+                view.log = media.entries.iter().map(cell).collect();
+            }
+        }
+        view
+    }
+
+    fn add_running(
+        &self,
+        cx: &Context,
+        view: &mut ServerView,
+        process: &Process,
+        server: &Server<Unshared>,
+        cache: &mut TransactionCache,
+    ) {
+        let status = server.status();
+        view.state = match status.state {
+            ServerState::Looking => DisplayState::Looking,
+            ServerState::Following => DisplayState::Following,
+            ServerState::Leading => DisplayState::Leading,
+            ServerState::Observing => DisplayState::Observing,
+        };
+        view.phase = Some(status.phase);
+        view.epoch = status.epoch;
+        view.accepted = status.accepted;
+        view.current = status.current;
+        view.leader = status.leader;
+        view.serving = status.serving;
+        view.round = status.round;
+        view.vote = Some(status.vote);
+        view.ballots = status.ballots;
+        view.logged = status.logged;
+        view.synced = status.synced;
+        view.committed = status.committed;
+        let acked = self.processes.acked_by(process.id);
+        view.log = server
+            .history()
+            .map(|(entry, synced)| LogCell {
+                zxid: entry.zxid,
+                transaction: cache.decode(entry.zxid, &entry.txn),
+                synced,
+                acked: entry.zxid <= acked.max(status.committed),
+                committed: entry.zxid <= status.committed,
+            })
+            .collect();
+        if cx.options.bug.is_some() {
+            process.show_real_disk(view);
+        }
+        view.outstanding = status.outstanding;
+        let timers = server.peer().timers().into_iter();
+        view.details.timers = timers.map(|t| Timer { at: process.clock.world(t.at), ..t }).collect();
+        view.details.learners = status.learners;
+        view.deadline =
+            server.next_deadline().map(|(at, reason)| (process.clock.world(at) + process.stretched(), reason));
+        let state = &server.store().0;
+        view.tree_digest = state.tree.digest();
+        let watches = |path: &str| state.watches.count(path);
+        let most = if cx.options.origin.is_some() {
+            view.tree = data::views(&state.tree, &watches);
+            data::MAX_LISTED
+        } else {
+            // The conditions of a scenario need everything.
+            view.tree = data::views_upto(&state.tree, usize::MAX, &watches);
+            usize::MAX
+        };
+        let expires = |id| server.service().expires(id).map(|at| process.clock.world(at));
+        view.sessions = state
+            .tree
+            .sessions()
+            .iter()
+            .take(most)
+            .map(|(id, timeout)| SessionView { id: *id, timeout_ms: *timeout, expires: expires(*id) })
+            .collect();
+    }
+}
+
+fn members_view(members: &Membership) -> MembersView {
+    let config = |ensemble: &Ensemble| ConfigView {
+        version: Zxid(ensemble.version()),
+        voters: ensemble.voters().collect(),
+        observers: ensemble.members().map(|(id, _)| id).filter(|id| !ensemble.is_voter(*id)).collect(),
+        quorum: ensemble.quorum_size(),
+    };
+    MembersView { committed: config(&members.committed), proposed: members.proposed.as_ref().map(config) }
+}
+
+fn disk_view(process: &Process) -> DiskView {
+    let media = &process.disk.media;
+    let (waiting, syncing) = process.disk.waiting();
+    let ends = |log: &VecDeque<(Zxid, Bytes)>| {
+        log.front().zip(log.back()).map(|((first, _), (last, _))| (*first, *last, log.len()))
+    };
+    DiskView {
+        snapshots: media.files().filter_map(|(snapshot, _)| snapshot).collect(),
+        logs: media.files().filter_map(|(_, log)| ends(log)).collect(),
+        log_size: log_size(&media.entries),
+        unsynced: waiting.map(describe::record).collect(),
+        syncing,
+        read: process.read,
+    }
+}
+
+/// The default of `preAllocSize` in bytes.
+const PREALLOCATION: u64 = 64 << 20;
+
+/// The size that a file with these transactions has on a real server's disk; 0 if there are none.
+fn log_size(log: &VecDeque<(Zxid, Bytes)>) -> u64 {
+    let header = HEADER_SIZE as u64;
+    let (mut position, mut size) = (header, if log.is_empty() { 0 } else { header });
+    for (_, txn) in log {
+        size = padded_size(position, size, PREALLOCATION).unwrap_or(size);
+        position += (txn.len() + RECORD_OVERHEAD) as u64;
+    }
+    size
+}
