@@ -76,7 +76,7 @@ impl Clients {
         }
     }
 
-    /// A client makes a request that can't be typed, otherwise like [`Command::Ask`]. Does nothing if its session has
+    /// A client makes a request that can't be typed, otherwise like `Command::Ask`. Does nothing if its session has
     /// ended.
     pub fn request(
         &mut self,
