@@ -11,6 +11,9 @@ use std::{env, fs};
 /// The lesson that the first screen leads to.
 const FIRST: &str = "one-server";
 
+/// A text with the key `PREFIX.KEY` replaces that of `KEY` in some runs.
+const REPLACING: [&str; 5] = ["in-atomic-commit", "in-paxos", "in-raft", "real", "weighted"];
+
 fn main() {
     let package = PathBuf::from(env::var("CARGO_MANIFEST_DIR").expect("cargo sets it"));
     // A packaged crate has its own copy.
@@ -28,7 +31,7 @@ fn main() {
     let [en, zh] = ["en", "zh"].map(|lang| texts(&files.join("texts").join(lang)));
     let only = en.keys().find(|key| !zh.contains_key(*key)).or(zh.keys().find(|key| !en.contains_key(*key)));
     assert_eq!(only, None, "static/texts: a text in one language only");
-    write("key.rs", key_enum(&en));
+    write("key.rs", key_enum(&en) + &REPLACING.map(|prefix| replacements(&en, prefix)).concat());
     write("keys.txt", lines(en.keys().map(String::as_str)));
     write("en.txt", lines(en.values().filter_map(Value::as_str)));
     let chinese = lines(zh.values().filter_map(Value::as_str));
@@ -69,10 +72,24 @@ fn json_files(folder: &Path) -> Vec<PathBuf> {
 
 /// A variant for each text, in the order of the keys: `lesson.hint.next` is `LessonHintNext`.
 fn key_enum(texts: &Map<String, Value>) -> String {
-    let capitalised = |word: &str| word[..1].to_uppercase() + &word[1..];
-    let variant = |key: &String| key.split(['.', '-', '_']).map(capitalised).collect::<String>() + ",";
-    let variants: String = texts.keys().map(variant).collect();
+    let variants: String = texts.keys().map(|key| variant(key) + ",").collect();
     format!("/// The key of a text.\n#[derive(Clone, Copy, PartialEq, Eq)]\npub enum Key {{ {variants} }}")
+}
+
+fn variant(key: &str) -> String {
+    key.split(['.', '-', '_']).map(|word| word[..1].to_uppercase() + &word[1..]).collect()
+}
+
+/// A constant with each usual key and the one that replaces it.
+fn replacements(texts: &Map<String, Value>, prefix: &str) -> String {
+    let pair = |key: &String| {
+        let usual = key.strip_prefix(prefix)?.strip_prefix('.')?;
+        Some(format!("(Key::{}, Key::{}),", variant(usual), variant(key)))
+    };
+    let pairs: String = texts.keys().filter_map(pair).collect();
+
+    let name = prefix.to_uppercase().replace('-', "_");
+    format!("\npub(super) const {name}: &[(Key, Key)] = &[{pairs}];")
 }
 
 /// Each text in a line of its own.

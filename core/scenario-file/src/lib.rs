@@ -8,6 +8,7 @@ pub mod import;
 mod json;
 mod names;
 mod outline;
+mod phrase;
 mod problem;
 mod refusal;
 mod run;
@@ -19,6 +20,7 @@ mod texts;
 mod warnings;
 
 pub use names::VIEWS;
+pub use phrase::Phrase;
 pub use problem::{Mistake, Problem};
 pub use run::write;
 

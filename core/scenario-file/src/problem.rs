@@ -1,6 +1,7 @@
 //! A mistake in a file, its place, and its message.
 
 use crate::outline;
+use crate::phrase::Phrase;
 use zebu_core::sim::deployment::DeploymentError;
 use zebu_core::sim::initial_state::InitialStateError;
 
@@ -36,8 +37,8 @@ pub enum Mistake {
     NeverMatches(Name),
     /// A condition names a kind of message or an invariant that doesn't exist, so it proves nothing.
     Uncheckable(Name),
-    /// A value has another form than the one with this key.
-    Form(&'static str),
+    /// A value has another form than the one that this phrase asks for.
+    Form(Phrase),
     /// A number is not between these two.
     Range(u64, u64),
     /// The answer is not one of so many choices.
@@ -92,11 +93,11 @@ impl Problem {
         Problem { line: Some(line), ..Problem::of_file(mistake) }
     }
 
-    /// The place, the mistake and the remedy. `texts` looks up a key of `static/texts/*/scenario-file.json`.
-    pub fn describe(&self, texts: &dyn Fn(&str) -> String) -> String {
-        let say = |key: &str, value: &str| texts(&format!("file.{key}")).replace("{value}", value);
+    /// The place, the mistake and the remedy. `texts` has the reader's language.
+    pub fn describe(&self, texts: &dyn Fn(Phrase) -> String) -> String {
+        let say = |phrase, value: &str| texts(phrase).replace("{value}", value);
         let (place, message) = (self.place(&say), self.mistake.describe(&say));
-        if place.is_empty() { message } else { say("place", &place) + &message }
+        if place.is_empty() { message } else { say(Phrase::Place, &place) + &message }
     }
 
     fn place(&self, say: Say<'_>) -> String {
@@ -107,42 +108,42 @@ impl Problem {
         };
 
         let mut parts = Vec::new();
-        parts.extend(self.line.map(|line| say("line", &line.to_string())));
-        parts.extend(step.map(|index| say("step", &index.saturating_add(1).to_string())));
+        parts.extend(self.line.map(|line| say(Phrase::Line, &line.to_string())));
+        parts.extend(step.map(|index| say(Phrase::Step, &index.saturating_add(1).to_string())));
         parts.extend((!fields.is_empty()).then(|| quote(&fields.join("."))));
-        parts.join(&say("comma", ""))
+        parts.join(&say(Phrase::Comma, ""))
     }
 }
 
-/// Makes the text with a key, and with a value for its placeholder.
-type Say<'a> = &'a dyn Fn(&str, &str) -> String;
+/// Makes a phrase, with a value for its placeholder.
+type Say<'a> = &'a dyn Fn(Phrase, &str) -> String;
 
 impl Mistake {
     fn describe(&self, say: Say<'_>) -> String {
         match self {
-            Mistake::Relocated => say("relocated", ""),
-            Mistake::Empty => say("empty", ""),
-            Mistake::TooLarge => say("too-large", ""),
-            Mistake::Encoding => say("encoding", ""),
-            Mistake::Fence => say("fence", ""),
-            Mistake::SavedRun => say("saved-run", ""),
-            Mistake::CutOff => say("cut-off", ""),
-            Mistake::Syntax(near) => say("syntax", &quote(near)),
-            Mistake::Missing(field) => say("missing", field),
-            Mistake::Repeated => say("repeated", ""),
-            Mistake::Unknown(name) => name.describe("unknown", say),
-            Mistake::Ignored(name) => name.describe("ignored", say),
-            Mistake::NeverMatches(name) => name.describe("never-matches", say),
-            Mistake::Uncheckable(name) => name.describe("uncheckable", say),
-            Mistake::Form(form) => say(&format!("form.{form}"), ""),
-            Mistake::Range(low, high) => say("range", &format!("{low}–{high}")),
-            Mistake::Answer(0) => say("no-choices", ""),
-            Mistake::Answer(choices) => say("answer", &(choices - 1).to_string()),
-            Mistake::Deployment(error) => say("deployment", &quote(&error.to_string())),
-            Mistake::InitialState(error) => say("initial-state", &quote(&error.to_string())),
-            Mistake::Overridden => say("overridden", ""),
-            Mistake::EarlierRules(edition) => say("earlier-rules", &edition.to_string()),
-            Mistake::NoPassage => say("no-passage", ""),
+            Mistake::Relocated => say(Phrase::Relocated, ""),
+            Mistake::Empty => say(Phrase::Empty, ""),
+            Mistake::TooLarge => say(Phrase::TooLarge, ""),
+            Mistake::Encoding => say(Phrase::Encoding, ""),
+            Mistake::Fence => say(Phrase::Fence, ""),
+            Mistake::SavedRun => say(Phrase::SavedRun, ""),
+            Mistake::CutOff => say(Phrase::CutOff, ""),
+            Mistake::Syntax(near) => say(Phrase::Syntax, &quote(near)),
+            Mistake::Missing(field) => say(Phrase::Missing, field),
+            Mistake::Repeated => say(Phrase::Repeated, ""),
+            Mistake::Unknown(name) => name.describe(Phrase::Unknown, say),
+            Mistake::Ignored(name) => name.describe(Phrase::Ignored, say),
+            Mistake::NeverMatches(name) => name.describe(Phrase::NeverMatches, say),
+            Mistake::Uncheckable(name) => name.describe(Phrase::Uncheckable, say),
+            Mistake::Form(form) => say(*form, ""),
+            Mistake::Range(low, high) => say(Phrase::Range, &format!("{low}–{high}")),
+            Mistake::Answer(0) => say(Phrase::NoChoices, ""),
+            Mistake::Answer(choices) => say(Phrase::Answer, &(choices - 1).to_string()),
+            Mistake::Deployment(error) => say(Phrase::Deployment, &quote(&error.to_string())),
+            Mistake::InitialState(error) => say(Phrase::InitialState, &quote(&error.to_string())),
+            Mistake::Overridden => say(Phrase::Overridden, ""),
+            Mistake::EarlierRules(edition) => say(Phrase::EarlierRules, &edition.to_string()),
+            Mistake::NoPassage => say(Phrase::NoPassage, ""),
         }
     }
 }
@@ -152,16 +153,16 @@ impl Name {
         Name { found: quote(found), known: known.iter().map(|name| (*name).to_owned()).collect() }
     }
 
-    fn describe(&self, key: &str, say: Say<'_>) -> String {
+    fn describe(&self, phrase: Phrase, say: Say<'_>) -> String {
         let found = self.found.to_ascii_lowercase();
         let distance = |name: &&String| strsim::osa_distance(&found, &name.to_ascii_lowercase());
         let nearest = self.known.iter().min_by_key(distance);
 
         let remedy = match nearest.filter(|name| distance(name) <= (name.len() / 3).min(2)) {
-            Some(name) => say("did-you-mean", name),
-            None => say("use-one-of", &self.known.join(", ")),
+            Some(name) => say(Phrase::DidYouMean, name),
+            None => say(Phrase::UseOneOf, &self.known.join(", ")),
         };
-        say(key, &self.found) + &remedy
+        say(phrase, &self.found) + &remedy
     }
 }
 

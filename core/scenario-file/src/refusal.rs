@@ -1,6 +1,7 @@
 //! Turns the errors of `serde_json` into mistakes that can be told in any language.
 
 use crate::outline;
+use crate::phrase::Phrase;
 use crate::problem::{Mistake, Name, Problem};
 use serde_json::Error;
 
@@ -8,19 +9,19 @@ use serde_json::Error;
 const CONTEXT: usize = 20;
 
 /// A part of serde's message, and the form that it asks for. Serde has no other way to tell its errors apart.
-const FORMS: [(&str, &str); 12] = [
-    ("server selector", "server"),
-    ("a server's number", "server"),
-    ("is not a client", "client"),
-    ("is not a zxid", "zxid"),
-    ("struct Text", "text"),
-    ("expected a string", "text"),
-    ("expected a boolean", "boolean"),
-    ("expected a sequence", "list"),
-    ("expected struct", "object"),
-    ("expected a step", "object"),
-    ("expected unit", "other"),
-    ("expected u", "number"),
+const FORMS: [(&str, Phrase); 12] = [
+    ("server selector", Phrase::FormServer),
+    ("a server's number", Phrase::FormServer),
+    ("is not a client", Phrase::FormClient),
+    ("is not a zxid", Phrase::FormZxid),
+    ("struct Text", Phrase::FormText),
+    ("expected a string", Phrase::FormText),
+    ("expected a boolean", Phrase::FormBoolean),
+    ("expected a sequence", Phrase::FormList),
+    ("expected struct", Phrase::FormObject),
+    ("expected a step", Phrase::FormObject),
+    ("expected unit", Phrase::FormOther),
+    ("expected u", Phrase::FormNumber),
 ];
 
 /// Why `text` is not JSON.
@@ -52,10 +53,10 @@ pub(crate) fn of_content(text: &str, root: &str, completed: &str, error: &Error)
     let (path, mistake) = match quoted.as_slice() {
         [field] if message.starts_with("missing field") => (ended, Mistake::Missing((*field).into())),
         [found, known @ ..] if message.starts_with("unknown ") => (last, Mistake::Unknown(Name::new(found, known))),
-        _ if last.ends_with("/predict/answer") => (last, Mistake::Form("answer")),
+        _ if last.ends_with("/predict/answer") => (last, Mistake::Form(Phrase::FormAnswer)),
         _ => {
             let form = FORMS.iter().find(|(part, _)| message.contains(part));
-            (last, Mistake::Form(form.map_or("other", |(_, form)| form)))
+            (last, Mistake::Form(form.map_or(Phrase::FormOther, |(_, form)| *form)))
         }
     };
     Problem::at(text, &format!("{root}{path}"), mistake)

@@ -15,7 +15,7 @@ const FILE: &str = r#"{"name": "mine", "title": {"zh": "选举"},
 
 fn english(problem: &Problem) -> String {
     let texts: Value = serde_json::from_str(include_str!("../../../static/texts/en/scenario-file.json")).unwrap();
-    problem.describe(&|key| texts[key].as_str().unwrap().into())
+    problem.describe(&|phrase| texts[phrase.key()].as_str().unwrap().into())
 }
 
 #[test]

@@ -24,6 +24,7 @@ use zebu_lab_model::pictures::bands;
 use zebu_lab_model::state::Situation;
 use zebu_lab_model::state::lesson_text::ScenarioText;
 use zebu_lab_model::texts::Key;
+use zebu_lab_model::texts::invariants;
 
 impl App {
     pub(super) fn footer(&self, scenario: Option<ScenarioText>) -> Html {
@@ -116,7 +117,7 @@ impl App {
                     <Button label={t.t(Key::SearchCancel)} action={Action::CancelSearch}/>
                 } else if let Some(name) = broken {
                     <p class="violation" role="alert">
-                        <Button label={t.fill(Key::BarViolated, &[("rule", &t.named(&format!("check.{name}")))])} action={Action::Show(Panel::Checks)}/>
+                        <Button label={t.fill(Key::BarViolated, &[("rule", &invariants::title(t, name))])} action={Action::Show(Panel::Checks)}/>
                     </p>
                 } else if let Some(stopped) = time_travel::stopped(t, state.time.stopped_at(state.timeline())) {
                     <p class="bar-remark" role="status" data-testid="stopped">{ stopped }</p>

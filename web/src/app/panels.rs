@@ -78,7 +78,19 @@ impl App {
     }
 
     fn panel_title(&self, panel: Panel) -> String {
-        self.state.texts.fill_named(&format!("panel.{}", panel.name()), &[("id", &self.state.selected)])
+        let key = match panel {
+            Panel::Clients => Key::PanelClients,
+            Panel::Faults => Key::PanelFaults,
+            Panel::Members => Key::PanelMembers,
+            Panel::Protocol => Key::PanelProtocol,
+            Panel::Server => Key::PanelServer,
+            Panel::Events => Key::PanelEvents,
+            Panel::Timeline => Key::PanelTimeline,
+            Panel::Figures => Key::PanelFigures,
+            Panel::Checks => Key::PanelChecks,
+            Panel::Display => Key::PanelDisplay,
+        };
+        self.state.texts.fill(key, &[("id", &self.state.selected)])
     }
 
     fn panel(&self, panel: Panel) -> Html {

@@ -25,6 +25,7 @@ use zebu_lab_model::pictures::servers::layout::LayoutCache;
 use zebu_lab_model::pictures::servers::{Marks, Stage as StageModel};
 use zebu_lab_model::pictures::{CLASS_TYPE, SMALL_TYPE, Scene};
 use zebu_lab_model::route::Route;
+use zebu_lab_model::texts::invariants;
 use zebu_lab_model::texts::{Key, Lang, Texts, capital, captions, protocols};
 
 /// The usual size of a pane's stage, and its smallest type, in the stage's own units.
@@ -267,11 +268,13 @@ impl ComparePage {
     fn words(&self, index: usize, pane: &Pane) -> Option<String> {
         let (t, status) = (self.pane_texts.get(index)?, self.standings.get(index)?);
         if self.side.place() >= 1.0 {
-            let name = match result_name(status) {
-                "refused" if !status.outcome.waiting.is_empty() => "waiting",
-                name => name,
-            };
-            return Some(t.named(&format!("compare.summary.{name}")));
+            let outcome = &status.outcome;
+            return Some(t.t(match outcome.answer {
+                _ if outcome.broken.is_some() => Key::CompareSummaryInconsistent,
+                Some((_, false)) => Key::CompareSummaryAnswered,
+                Some((_, true)) if outcome.waiting.is_empty() => Key::CompareSummaryRefused,
+                Some((_, true)) | None => Key::CompareSummaryWaiting,
+            }));
         }
 
         let timeline = pane.timeline();
@@ -445,7 +448,7 @@ fn row(t: &Texts, pane: &Pane, status: &RunStatus) -> Html {
     let (agree, why) = match &outcome.broken {
         Some((rule, _)) => (
             format!("✗ {}", t.t(Key::CompareAgreeNo)),
-            t.fill(Key::BarViolated, &[("rule", &t.named(&format!("check.{rule}")))]),
+            t.fill(Key::BarViolated, &[("rule", &invariants::title(t, rule))]),
         ),
         None => (format!("✓ {}", t.t(Key::CompareAgreeYes)), String::new()),
     };

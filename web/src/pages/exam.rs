@@ -8,6 +8,7 @@ use crate::widgets::{Button, Dispatch, options};
 use std::collections::BTreeMap;
 use yew::prelude::*;
 use zebu_core::id::ServerId;
+use zebu_core::sim::initial_state::StateField;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::exam::answer::Answer;
 use zebu_lab_model::exam::form::{Change, Field, Form, MAX_PROPOSERS, PROTOCOLS, paxos};
@@ -150,7 +151,15 @@ impl Fields<'_> {
     }
 
     fn name(&self, field: Field) -> String {
-        self.t.named(&format!("exam.field.{}", field.name()))
+        self.t.t(match field {
+            Field::Disk(StateField::Log) => Key::ExamFieldLog,
+            Field::Disk(StateField::Epoch) => Key::ExamFieldEpoch,
+            Field::Disk(StateField::Promised) => Key::ExamFieldPromised,
+            Field::Disk(StateField::Accepted) => Key::ExamFieldAccepted,
+            Field::Disk(StateField::Number) => Key::ExamFieldNumber,
+            Field::Disk(_) => return field.name().into(),
+            Field::Value => Key::ExamFieldValue,
+        })
     }
 }
 

@@ -13,10 +13,9 @@ pub fn question_list(texts: &Texts, questions: &[&Question]) -> Html {
     }
 }
 
-fn links(texts: &Texts, Question { name, setups }: &Question) -> Html {
-    let links = setups().into_iter().zip(1..).map(|(setup, number)| {
-        let key = if number == 1 { format!("questions.{name}") } else { format!("questions.{name}.{number}") };
-        html! { <a href={setup.address()}>{ texts.named(&key) }</a> }
+fn links(texts: &Texts, Question { titles, setups, .. }: &Question) -> Html {
+    let links = setups().into_iter().zip(*titles).map(|(setup, title)| {
+        html! { <a href={setup.address()}>{ texts.t(*title) }</a> }
     });
     html! { <li>{ for links }</li> }
 }

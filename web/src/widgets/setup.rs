@@ -101,7 +101,7 @@ pub fn Setup(Props { spec, bug }: &Props) -> Html {
                         }) }
                         { for PublishedBug::ALL.iter().map(|offered| html! {
                             <option value={offered.name()} selected={*bug == Some(*offered)}>
-                                { t.named(&format!("setup.bug.{}", offered.name().to_ascii_lowercase())) }
+                                { bug_title(t, *offered) }
                             </option>
                         }) }
                     </select>
@@ -112,4 +112,13 @@ pub fn Setup(Props { spec, bug }: &Props) -> Html {
             </form>
         </Frame>
     }
+}
+
+fn bug_title(t: &zebu_lab_model::texts::Texts, bug: PublishedBug) -> String {
+    t.t(match bug {
+        PublishedBug::EpochBeforeHistory => Key::SetupBugZookeeper4643,
+        PublishedBug::AckBeforeHistory => Key::SetupBugZookeeper4646,
+        PublishedBug::RejoinAfterDiskError => Key::SetupBugZookeeper4882,
+        _ => return bug.name().into(),
+    })
 }

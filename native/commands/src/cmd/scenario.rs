@@ -82,7 +82,7 @@ fn read(which: &str, build: Build) -> Result<ScenarioFile, String> {
 pub(super) fn describe(problem: &Problem, build: Build) -> String {
     let messages: serde_json::Value =
         serde_json::from_str(build.scenario_messages).expect("the bundled messages are JSON");
-    problem.describe(&|key| messages[key].as_str().unwrap_or(key).to_owned())
+    problem.describe(&|phrase| messages[phrase.key()].as_str().unwrap_or(phrase.key()).to_owned())
 }
 
 fn list(build: Build) -> Result<(), String> {

@@ -1,5 +1,6 @@
 //! The views, and what a lesson highlights in them.
 
+use crate::texts::Key;
 use crate::texts::Texts;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::command::ClientId;
@@ -112,7 +113,24 @@ impl View {
     }
 
     pub fn title(self, texts: &Texts) -> String {
-        texts.named(&format!("view.{}", self.name()))
+        texts.t(match self {
+            View::Servers => Key::ViewServers,
+            View::Tree => Key::ViewTree,
+            View::Logs => Key::ViewLogs,
+            View::Votes => Key::ViewVotes,
+            View::Timers => Key::ViewTimers,
+            View::Disk => Key::ViewDisk,
+            View::Zxid => Key::ViewZxid,
+            View::Majorities => Key::ViewMajorities,
+            View::Participants => Key::ViewParticipants,
+            View::Promises => Key::ViewPromises,
+            View::OneMessage => Key::ViewOneMessage,
+            View::SpaceTime => Key::ViewSpaceTime,
+            View::Seat => Key::ViewSeat,
+            View::Health => Key::ViewHealth,
+            View::Applications => Key::ViewApplications,
+            View::Incidents => Key::ViewIncidents,
+        })
     }
 
     /// Whether a protocol has the subject of this view.

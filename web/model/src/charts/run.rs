@@ -23,13 +23,13 @@ pub fn chart(t: &Texts, timeline: &Timeline) -> Option<Chart> {
 
     let mut series = vec![run.writes(), run.latency(), run.leader(), run.sessions()];
     if deployment.load.reads_per_second > 0 {
-        series.push(run.rate("reads", Tone::Good, |sample| sample.reads.into()));
+        series.push(run.rate(("reads", Key::ChartReads), Tone::Good, |sample| sample.reads.into()));
     }
     if highest(run.samples(), |sample| sample.lost_locks.into()) > 0 {
-        series.push(run.count("locks", Tone::Bad, |sample| sample.lost_locks.into()));
+        series.push(run.count(("locks", Key::ChartLocks), Tone::Bad, |sample| sample.lost_locks.into()));
     }
     if highest(run.samples(), |sample| sample.connects.into()) >= MANY_CONNECTS {
-        series.push(run.count("connects", Tone::Neutral, |sample| sample.connects.into()));
+        series.push(run.count(("connects", Key::ChartConnects), Tone::Neutral, |sample| sample.connects.into()));
     }
 
     let axis = TimeAxis::new(0..run.end, run.now, &|time| t.fill(Key::TimeS, &[("n", &((time + 500) / 1000))]));
@@ -46,7 +46,7 @@ struct Run<'a> {
 impl Run<'_> {
     fn writes(&self) -> Series {
         let outages: Vec<_> = self.measurements.into_iter().flat_map(Measurements::outages).collect();
-        let mut series = self.rate("writes", Tone::Good, |sample| sample.writes.into());
+        let mut series = self.rate(("writes", Key::ChartWrites), Tone::Good, |sample| sample.writes.into());
         series.alarms = outages.iter().map(milliseconds).collect();
         series.totals = [
             self.t.fill(Key::ChartWritesOutage, &[("time", &self.length(&outages))]),
@@ -79,7 +79,10 @@ impl Run<'_> {
             .map(|(key, us)| us.map(|us| self.t.fill(key, &[("time", &self.t.duration(us))])).unwrap_or_default());
 
         let value = |samples: &[Sample], _| Some(worst(samples)? as f64);
-        Series { totals, ..self.series("latency", Tone::Neutral, &value, &|us| self.t.duration(us)) }
+        Series {
+            totals,
+            ..self.series(("latency", Key::ChartLatency), Tone::Neutral, &value, &|us| self.t.duration(us))
+        }
     }
 
     fn leader(&self) -> Series {
@@ -101,27 +104,27 @@ impl Run<'_> {
     }
 
     fn sessions(&self) -> Series {
-        let mut series = self.count("expired", Tone::Bad, |sample| sample.expired_sessions.into());
+        let mut series = self.count(("expired", Key::ChartExpired), Tone::Bad, |sample| sample.expired_sessions.into());
         series.totals[1] = self.total(Key::ChartConnectsTotal, |sample| sample.connects.into());
         series
     }
 
-    fn count(&self, key: &'static str, tone: Tone, field: Field) -> Series {
-        let series = self.series(key, tone, &|samples, _| Some(sum(samples, field) as f64), &|n| n.to_string());
+    fn count(&self, name: (&'static str, Key), tone: Tone, field: Field) -> Series {
+        let series = self.series(name, tone, &|samples, _| Some(sum(samples, field) as f64), &|n| n.to_string());
         Series { totals: [self.total(Key::ChartTotal, field), String::new()], ..series }
     }
 
-    fn rate(&self, key: &'static str, tone: Tone, field: Field) -> Series {
+    fn rate(&self, name: (&'static str, Key), tone: Tone, field: Field) -> Series {
         // The rate of a few milliseconds would be chance.
         let value = |samples: &[Sample], ms| (ms >= SAMPLE_MS).then(|| sum(samples, field) as f64 * 1000.0 / ms as f64);
-        let series = self.series(key, tone, &value, &|n| self.t.fill(Key::ChartRate, &[("n", &n)]));
+        let series = self.series(name, tone, &value, &|n| self.t.fill(Key::ChartRate, &[("n", &n)]));
         Series { totals: [self.total(Key::ChartTotal, field), String::new()], ..series }
     }
 
     /// A series without totals. `value` gets the samples of a column, and the milliseconds that they cover.
     fn series(
         &self,
-        key: &'static str,
+        (key, name): (&'static str, Key),
         tone: Tone,
         value: &dyn Fn(&[Sample], u64) -> Option<f64>,
         words: &dyn Fn(u64) -> String,
@@ -138,7 +141,7 @@ impl Run<'_> {
         // The newest column may have no value yet.
         let current = columns.iter().rfind(|(time, _)| time.start <= self.now && self.now < time.end + SAMPLE_MS);
         let current = current.map_or_else(|| "–".into(), |(_, value)| words(value.round() as u64));
-        let name = self.t.named(&format!("chart.{key}"));
+        let name = self.t.t(name);
         Series {
             key,
             name,

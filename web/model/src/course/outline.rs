@@ -1,10 +1,11 @@
 //! The order of the lessons: chapters, and paths through them.
 
+use crate::texts::Key;
+
 /// Lessons under one heading.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Section {
-    /// The last part of its text key.
-    pub name: &'static str,
+    pub title: Key,
     /// Their names, with spaces between them.
     lessons: &'static str,
 }
@@ -15,13 +16,16 @@ impl Section {
     }
 }
 
-const fn section(name: &'static str, lessons: &'static str) -> Section {
-    Section { name, lessons }
+const fn section(title: Key, lessons: &'static str) -> Section {
+    Section { title, lessons }
 }
 
 /// A chapter. No lesson is in two of them.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Chapter {
+    /// Its name in an address.
+    pub name: &'static str,
+    pub about: Key,
     pub main: Section,
     /// The lesson whose picture stands for the chapter.
     pub cover: &'static str,
@@ -37,6 +41,8 @@ impl Chapter {
 #[derive(Debug, PartialEq, Eq)]
 pub struct Path {
     pub name: &'static str,
+    pub title: Key,
+    pub about: Key,
     pub sections: &'static [Section],
 }
 
@@ -61,7 +67,7 @@ pub fn chapter_of(lesson: &str) -> Option<&'static Chapter> {
 
 /// The lessons of the course, then those beyond it, and at last those that Explore and the comparison lead to.
 pub fn all_lessons() -> impl Iterator<Item = &'static str> {
-    main_lessons().chain(BEYOND.lessons()).chain(ELSEWHERE.lessons())
+    main_lessons().chain(BEYOND.lessons()).chain(ELSEWHERE.split_whitespace())
 }
 
 /// The next lesson on a path, or else in the course.
@@ -79,49 +85,69 @@ pub fn begins_section(lesson: &str, path: Option<&Path>) -> bool {
     path.map_or_else(|| CHAPTERS.iter().any(|chapter| begins(&chapter.main)), |path| path.sections.iter().any(begins))
 }
 
-const PROLOGUE: Section = section("prologue", "one-server two-copies a-majority");
+const PROLOGUE: Section = section(Key::CoursePartPrologue, "one-server two-copies a-majority");
 
 pub static CHAPTERS: [Chapter; 8] = [
-    Chapter { main: PROLOGUE, cover: "two-copies" },
+    Chapter { name: "prologue", about: Key::CoursePartPrologueAbout, main: PROLOGUE, cover: "two-copies" },
     Chapter {
+        name: "majority",
+        about: Key::CoursePartMajorityAbout,
         main: section(
-            "majority",
+            Key::CoursePartMajority,
             "one-write one-election one-recovery one-after-the-other leader-crash majority-in-order quorum-lost \
              leader-in-minority four-tolerate-one what-reads-guarantee",
         ),
         cover: "leader-in-minority",
     },
     Chapter {
+        name: "recovery",
+        about: Key::CoursePartRecoveryAbout,
         main: section(
-            "recovery",
+            Key::CoursePartRecovery,
             "epoch-bump zxid-beats-id committed-survives only-one-had-it old-leader-truncated diff-or-snapshot \
              recovery-and-broadcast",
         ),
         cover: "diff-or-snapshot",
     },
     Chapter {
-        main: section("data", "znode-kinds session-expiry session-moves one-shot-watch access-lists"),
+        name: "data",
+        about: Key::CoursePartDataAbout,
+        main: section(Key::CoursePartData, "znode-kinds session-expiry session-moves one-shot-watch access-lists"),
         cover: "one-shot-watch",
     },
     Chapter {
-        main: section("uses", "config-push unique-ids membership exclusive-lock lock-herd lock-queue master-election"),
+        name: "uses",
+        about: Key::CoursePartUsesAbout,
+        main: section(
+            Key::CoursePartUses,
+            "config-push unique-ids membership exclusive-lock lock-herd lock-queue master-election",
+        ),
         cover: "lock-queue",
     },
     Chapter {
-        main: section("operation", "observers reads-scale snapshot-and-replay rolling-restart members-change"),
+        name: "operation",
+        about: Key::CoursePartOperationAbout,
+        main: section(
+            Key::CoursePartOperation,
+            "observers reads-scale snapshot-and-replay rolling-restart members-change",
+        ),
         cover: "snapshot-and-replay",
     },
     Chapter {
+        name: "protocols",
+        about: Key::CoursePartProtocolsAbout,
         main: section(
-            "protocols",
+            Key::CoursePartProtocols,
             "2pc-commit-and-abort 2pc-blocks 3pc-commit-and-abort 3pc-splits paxos-learners paxos-adopts \
              duelling-proposers raft-election raft-replication",
         ),
         cover: "2pc-blocks",
     },
     Chapter {
+        name: "puzzles",
+        about: Key::CoursePartPuzzlesAbout,
         main: section(
-            "puzzles",
+            Key::CoursePartPuzzles,
             "puzzle-no-majority exercise-leader-steps-down exercise-two-leaders puzzle-stale-read \
              puzzle-two-lock-holders puzzle-block-2pc exercise-unknown-result puzzle-discarded-write \
              puzzle-lose-a-write exercise-elect-server-1 puzzle-split-3pc puzzle-stop-all-writes",
@@ -131,41 +157,56 @@ pub static CHAPTERS: [Chapter; 8] = [
 ];
 
 pub static PATHS: [Path; 3] = [
-    Path { name: "10-minutes", sections: &[PROLOGUE, section("majority", "one-write one-election one-recovery")] },
+    Path {
+        name: "10-minutes",
+        title: Key::CoursePart10Minutes,
+        about: Key::CoursePart10MinutesAbout,
+        sections: &[PROLOGUE, section(Key::CoursePartMajority, "one-write one-election one-recovery")],
+    },
     Path {
         name: "90-minutes",
+        title: Key::CoursePart90Minutes,
+        about: Key::CoursePart90MinutesAbout,
         sections: &[
             PROLOGUE,
-            section("majority", "one-write one-election one-recovery leader-crash leader-in-minority"),
-            section("recovery", "committed-survives old-leader-truncated"),
-            section("data", "znode-kinds session-expiry"),
-            section("uses", "lock-queue"),
+            section(Key::CoursePartMajority, "one-write one-election one-recovery leader-crash leader-in-minority"),
+            section(Key::CoursePartRecovery, "committed-survives old-leader-truncated"),
+            section(Key::CoursePartData, "znode-kinds session-expiry"),
+            section(Key::CoursePartUses, "lock-queue"),
             // They come last, because a presenter's remote can't solve them.
-            section("puzzles", "exercise-leader-steps-down exercise-unknown-result"),
+            section(Key::CoursePartPuzzles, "exercise-leader-steps-down exercise-unknown-result"),
         ],
     },
     Path {
         name: "study-text",
+        title: Key::CoursePartStudyText,
+        about: Key::CoursePartStudyTextAbout,
         sections: &[
-            section("roles", "leader-crash observers"),
-            section("zxid", "zxid-64-bits epoch-bump"),
-            section("phases", "recovery-and-broadcast paper-zab-discovery zookeeper-elects-history"),
-            section("voting", "one-after-the-other id-breaks-ties zxid-beats-id"),
-            section("broadcast", "majority-in-order leader-in-minority"),
-            section("znodes", "znode-kinds"),
-            section("summary", "four-tolerate-one one-shot-watch committed-survives old-leader-truncated quorum-lost"),
-            section("commit", "2pc-commit-and-abort 2pc-blocks 3pc-commit-and-abort 3pc-does-not-block 3pc-splits"),
-            section("paxos", "paxos-learners paxos-adopts paxos-free duelling-proposers duelling-leader"),
-            section("paxos-and-zab", "zab-and-paxos"),
-            section("synchronisation", "epoch-skipped diff-or-snapshot"),
-            section("access", "access-lists"),
-            section("storage", "preallocated-log snapshot-and-replay memory-model"),
+            section(Key::CoursePartRoles, "leader-crash observers"),
+            section(Key::CoursePartZxid, "zxid-64-bits epoch-bump"),
+            section(Key::CoursePartPhases, "recovery-and-broadcast paper-zab-discovery zookeeper-elects-history"),
+            section(Key::CoursePartVoting, "one-after-the-other id-breaks-ties zxid-beats-id"),
+            section(Key::CoursePartBroadcast, "majority-in-order leader-in-minority"),
+            section(Key::CoursePartZnodes, "znode-kinds"),
             section(
-                "uses",
+                Key::CoursePartSummary,
+                "four-tolerate-one one-shot-watch committed-survives old-leader-truncated quorum-lost",
+            ),
+            section(
+                Key::CoursePartCommit,
+                "2pc-commit-and-abort 2pc-blocks 3pc-commit-and-abort 3pc-does-not-block 3pc-splits",
+            ),
+            section(Key::CoursePartPaxos, "paxos-learners paxos-adopts paxos-free duelling-proposers duelling-leader"),
+            section(Key::CoursePartPaxosAndZab, "zab-and-paxos"),
+            section(Key::CoursePartSynchronisation, "epoch-skipped diff-or-snapshot"),
+            section(Key::CoursePartAccess, "access-lists"),
+            section(Key::CoursePartStorage, "preallocated-log snapshot-and-replay memory-model"),
+            section(
+                Key::CoursePartUses,
                 "config-push membership unique-ids collectors master-election exclusive-lock shared-lock queue \
                  barriers",
             ),
-            section("scaling", "reads-scale rolling-restart members-change"),
+            section(Key::CoursePartScaling, "reads-scale rolling-restart members-change"),
         ],
     },
 ];
@@ -173,38 +214,41 @@ pub static PATHS: [Path; 3] = [
 /// Variations and special cases. No lesson of the course relies on them.
 pub static BEYOND: Path = Path {
     name: "more",
+    title: Key::CoursePartMore,
+    about: Key::CoursePartMoreAbout,
     sections: &[
-        section("majority", "id-breaks-ties fourth-in-grace nine-in-threes one-way-link relayed-votes slow-follower"),
-        section("recovery", "epoch-beats-zxid epoch-skipped old-leader-snapshot"),
-        section("data", "persistent-watch containers-and-ttl memory-model"),
-        section("uses", "shared-lock queue barriers paused-lock-holder"),
-        section("commit", "2pc-decision-in-the-log 2pc-peers-finish 3pc-does-not-block"),
         section(
-            "paxos-and-zab",
+            Key::CoursePartMajority,
+            "id-breaks-ties fourth-in-grace nine-in-threes one-way-link relayed-votes slow-follower",
+        ),
+        section(Key::CoursePartRecovery, "epoch-beats-zxid epoch-skipped old-leader-snapshot"),
+        section(Key::CoursePartData, "persistent-watch containers-and-ttl memory-model"),
+        section(Key::CoursePartUses, "shared-lock queue barriers paused-lock-holder"),
+        section(Key::CoursePartCommit, "2pc-decision-in-the-log 2pc-peers-finish 3pc-does-not-block"),
+        section(
+            Key::CoursePartPaxosAndZab,
             "paxos-free duelling-back-off duelling-leader zab-and-paxos paper-zab-discovery zookeeper-elects-history",
         ),
         section(
-            "raft",
+            Key::CoursePartRaft,
             "raft-equal-timeouts raft-short-timeouts raft-long-timeouts raft-leader-in-minority raft-log-repair \
              raft-earlier-term raft-counts-earlier-term",
         ),
-        section("puzzles", "split-brain-challenge"),
+        section(Key::CoursePartPuzzles, "split-brain-challenge"),
     ],
 };
 
 /// Only the study text, the comparison, Explore or the search lead to these.
-const ELSEWHERE: Section = section(
-    "elsewhere",
-    "zxid-64-bits away-and-back preallocated-log collectors crash-zookeeper crash-paper-zab crash-raft crash-paxos \
+const ELSEWHERE: &str = "\
+    zxid-64-bits away-and-back preallocated-log collectors crash-zookeeper crash-paper-zab crash-raft crash-paxos \
      crash-2pc crash-3pc zookeeper-4643 zookeeper-4643-fixed zookeeper-4646 zookeeper-4646-fixed zookeeper-4882 \
-     zookeeper-4882-fixed stop-with-damaged-logs",
-);
+     zookeeper-4882-fixed stop-with-damaged-logs";
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::lessons::scenarios;
-    use crate::texts::{Lang, Texts};
+
     use std::iter::successors;
 
     #[test]
@@ -228,15 +272,6 @@ mod tests {
             let visited = successors(path.lessons().next(), |name| after(name, Some(path)));
             assert!(visited.eq(path.lessons()), "{}", path.name);
             assert_eq!(path.lessons().find(|name| scenarios::find(name).is_none()), None);
-        }
-    }
-
-    #[test]
-    fn every_section_has_a_heading() {
-        let texts = Texts::load(Lang::En);
-        let of_paths = PATHS.iter().chain([&BEYOND]).flat_map(|path| path.sections);
-        for Section { name, .. } in CHAPTERS.iter().map(|chapter| &chapter.main).chain(of_paths) {
-            assert!(texts.has(&format!("course.part.{name}")), "{name}");
         }
     }
 }

@@ -1,6 +1,7 @@
 //! The pages of the course.
 
 use crate::course::outline::{CHAPTERS, Chapter, Path};
+use crate::texts::Key;
 
 /// What the course shows while nothing is searched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,8 +18,16 @@ impl Page {
         match self {
             Page::Overview => "",
             Page::Search => "search",
-            Page::Chapter(chapter) => chapter.main.name,
+            Page::Chapter(chapter) => chapter.name,
             Page::Path(path) => path.name,
+        }
+    }
+
+    pub fn title(self) -> Key {
+        match self {
+            Page::Overview | Page::Search => Key::CourseTitle,
+            Page::Chapter(chapter) => chapter.main.title,
+            Page::Path(path) => path.title,
         }
     }
 

@@ -1,6 +1,7 @@
 //! The short lists of rules, and the rule to which each of the core's events belongs.
 
 use super::reaction::Change;
+use crate::texts::Key;
 use crate::texts::Texts;
 use zebu_core::sim::spec::Protocol;
 use zebu_core::typed::step::ProtocolStep;
@@ -46,25 +47,37 @@ impl Topic {
         }
     }
 
-    fn name(self) -> &'static str {
+    /// Its title and its rules.
+    fn keys(self) -> (Key, [Key; RULES]) {
         match self {
-            Topic::Write => "write",
-            Topic::Election => "election",
-            Topic::Recovery => "recovery",
-            Topic::TwoPhaseCommit => "2pc",
-            Topic::ThreePhaseCommit => "3pc",
-            Topic::Paxos => "paxos",
-            Topic::PaperZab => "paper-zab",
-            Topic::Raft => "raft",
+            Topic::Write => (Key::RulesWrite, [Key::RulesWrite1, Key::RulesWrite2, Key::RulesWrite3, Key::RulesWrite4]),
+            Topic::Election => (
+                Key::RulesElection,
+                [Key::RulesElection1, Key::RulesElection2, Key::RulesElection3, Key::RulesElection4],
+            ),
+            Topic::Recovery => (
+                Key::RulesRecovery,
+                [Key::RulesRecovery1, Key::RulesRecovery2, Key::RulesRecovery3, Key::RulesRecovery4],
+            ),
+            Topic::TwoPhaseCommit => (Key::Rules2pc, [Key::Rules2pc1, Key::Rules2pc2, Key::Rules2pc3, Key::Rules2pc4]),
+            Topic::ThreePhaseCommit => {
+                (Key::Rules3pc, [Key::Rules3pc1, Key::Rules3pc2, Key::Rules3pc3, Key::Rules3pc4])
+            }
+            Topic::Paxos => (Key::RulesPaxos, [Key::RulesPaxos1, Key::RulesPaxos2, Key::RulesPaxos3, Key::RulesPaxos4]),
+            Topic::PaperZab => (
+                Key::RulesPaperZab,
+                [Key::RulesPaperZab1, Key::RulesPaperZab2, Key::RulesPaperZab3, Key::RulesPaperZab4],
+            ),
+            Topic::Raft => (Key::RulesRaft, [Key::RulesRaft1, Key::RulesRaft2, Key::RulesRaft3, Key::RulesRaft4]),
         }
     }
 
     pub fn title(self, texts: &Texts) -> String {
-        texts.named(&format!("rules.{}", self.name()))
+        texts.t(self.keys().0)
     }
 
     pub fn rule(self, texts: &Texts, number: usize) -> String {
-        texts.named(&format!("rules.{}.{number}", self.name()))
+        texts.t(self.keys().1[number - 1])
     }
 }
 

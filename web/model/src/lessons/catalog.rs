@@ -98,7 +98,7 @@ mod tests {
             let lessons = main.lessons().filter_map(scenarios::find).filter(|lesson| lesson.challenge().is_none());
             let errors: Vec<f64> =
                 lessons.take(3).map(|lesson| measured(&lesson) - seconds_of_lesson(&lesson)).collect();
-            assert!(errors.iter().sum::<f64>().abs() <= 30.0 * errors.len() as f64, "{}: {errors:.0?}", main.name);
+            assert!(errors.iter().sum::<f64>().abs() <= 30.0 * errors.len() as f64, "{}: {errors:.0?}", main.title);
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::lessons::storyboard::{Lesson, ShowError};
 use crate::texts::{Key, Texts};
+use zebu_scenario_file::Phrase;
 use zebu_scenario_file::setup::setting_out_of_range;
 use zebu_scenario_file::{MAX_SIZE, Mistake, Problem, ScenarioFile};
 
@@ -21,7 +22,7 @@ impl FileError {
     /// The place, the mistake and the remedy.
     pub fn describe(&self, texts: &Texts) -> String {
         match self {
-            FileError::Scenario(problem) => problem.describe(&|key| texts.named(key)),
+            FileError::Scenario(problem) => problem.describe(&|phrase| texts.t(key_of(phrase))),
             FileError::Show(error) => {
                 let values: Vec<_> = error.values.iter().map(|(name, value)| (*name, value as _)).collect();
                 texts.fill(error.key, &values)
@@ -33,7 +34,7 @@ impl FileError {
 /// The warnings about a file as one message, if there are any.
 pub fn warnings(file: &ScenarioFile, texts: &Texts) -> Option<String> {
     let shown = file.warnings.iter().take(SHOWN_WARNINGS);
-    let mut parts: Vec<String> = shown.map(|warning| warning.describe(&|key| texts.named(key))).collect();
+    let mut parts: Vec<String> = shown.map(|warning| warning.describe(&|phrase| texts.t(key_of(phrase)))).collect();
     if file.warnings.len() > SHOWN_WARNINGS {
         parts.push(texts.fill(Key::FileMore, &[("value", &(file.warnings.len() - SHOWN_WARNINGS))]));
     }
@@ -66,6 +67,49 @@ fn read_within_limits(text: &str) -> Result<ScenarioFile, Problem> {
         Some((field, low, high)) => Err(Problem::at(text, &format!("/world/{field}"), Mistake::Range(low, high))),
         None => Ok(()),
     })
+}
+
+fn key_of(phrase: Phrase) -> Key {
+    match phrase {
+        Phrase::Place => Key::FilePlace,
+        Phrase::Line => Key::FileLine,
+        Phrase::Step => Key::FileStep,
+        Phrase::Comma => Key::FileComma,
+        Phrase::Relocated => Key::FileRelocated,
+        Phrase::Empty => Key::FileEmpty,
+        Phrase::TooLarge => Key::FileTooLarge,
+        Phrase::Encoding => Key::FileEncoding,
+        Phrase::Fence => Key::FileFence,
+        Phrase::SavedRun => Key::FileSavedRun,
+        Phrase::CutOff => Key::FileCutOff,
+        Phrase::Syntax => Key::FileSyntax,
+        Phrase::Missing => Key::FileMissing,
+        Phrase::Repeated => Key::FileRepeated,
+        Phrase::Unknown => Key::FileUnknown,
+        Phrase::Ignored => Key::FileIgnored,
+        Phrase::NeverMatches => Key::FileNeverMatches,
+        Phrase::Uncheckable => Key::FileUncheckable,
+        Phrase::Range => Key::FileRange,
+        Phrase::NoChoices => Key::FileNoChoices,
+        Phrase::Answer => Key::FileAnswer,
+        Phrase::Deployment => Key::FileDeployment,
+        Phrase::InitialState => Key::FileInitialState,
+        Phrase::Overridden => Key::FileOverridden,
+        Phrase::EarlierRules => Key::FileEarlierRules,
+        Phrase::NoPassage => Key::FileNoPassage,
+        Phrase::DidYouMean => Key::FileDidYouMean,
+        Phrase::UseOneOf => Key::FileUseOneOf,
+        Phrase::FormAnswer => Key::FileFormAnswer,
+        Phrase::FormServer => Key::FileFormServer,
+        Phrase::FormClient => Key::FileFormClient,
+        Phrase::FormZxid => Key::FileFormZxid,
+        Phrase::FormText => Key::FileFormText,
+        Phrase::FormBoolean => Key::FileFormBoolean,
+        Phrase::FormList => Key::FileFormList,
+        Phrase::FormObject => Key::FileFormObject,
+        Phrase::FormNumber => Key::FileFormNumber,
+        Phrase::FormOther => Key::FileFormOther,
+    }
 }
 
 #[cfg(test)]

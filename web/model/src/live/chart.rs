@@ -30,19 +30,21 @@ impl Past<'_> {
         let series = vec![
             self.writes(),
             self.syncs(),
-            self.incidents("elections", Tone::Bad, watched(), &|one| matches!(one.kind, Kind::Election { .. }).into()),
-            self.incidents("lost", Tone::Bad, watched(), &|one| {
+            self.incidents(("elections", Key::PastElections), Tone::Bad, watched(), &|one| {
+                matches!(one.kind, Kind::Election { .. }).into()
+            }),
+            self.incidents(("lost", Key::PastLost), Tone::Bad, watched(), &|one| {
                 let is_loss = |event: &Event| {
                     matches!(event, Event::LearnerLost(_) | Event::Unreachable { .. } | Event::StoppedServing { .. })
                 };
                 usize::from(matches!(one.kind, Kind::Lost(_)))
                     + one.parts.iter().filter(|part| is_loss(&part.event)).count()
             }),
-            self.incidents("expired", Tone::Bad, led, &|one| one.expired),
-            self.incidents("slow", Tone::Bad, journaled(), &|one| {
+            self.incidents(("expired", Key::PastExpired), Tone::Bad, led, &|one| one.expired),
+            self.incidents(("slow", Key::PastSlow), Tone::Bad, journaled(), &|one| {
                 has(one, |event| matches!(event, Event::SlowSync { .. }))
             }),
-            self.incidents("changes", Tone::Neutral, journaled(), &|one| {
+            self.incidents(("changes", Key::PastChanges), Tone::Neutral, journaled(), &|one| {
                 has(one, |event| matches!(event, Event::Started | Event::Reconfigured { .. }))
             }),
         ];
@@ -71,12 +73,14 @@ impl Past<'_> {
                 || incident.kind == Kind::NoLeader && incident.writes != Writes::Unknown
         });
         let alarms = outages.map(|incident| unsigned(self.time_of(incident))).collect();
-        Series { alarms, ..self.load("writes", Tone::Good, &rate, &rate_in_words) }
+        Series { alarms, ..self.load(("writes", Key::PastWrites), Tone::Good, &rate, &rate_in_words) }
     }
 
     fn syncs(&self) -> Series {
-        let mut series = self
-            .load("syncs", Tone::Neutral, &|_, (_, sync_us)| sync_us.map(f64::from), &|us| self.t.duration(us as u64));
+        let mut series =
+            self.load(("syncs", Key::PastSyncs), Tone::Neutral, &|_, (_, sync_us)| sync_us.map(f64::from), &|us| {
+                self.t.duration(us as u64)
+            });
         // Without writes there is no sync to measure.
         series.unknown = self.unwitnessed(true);
         series
@@ -85,7 +89,7 @@ impl Past<'_> {
     /// A column has the highest figure of its periods.
     fn load(
         &self,
-        key: &'static str,
+        name: (&'static str, Key),
         tone: Tone,
         figure: &dyn Fn(Range<i64>, Period) -> Option<f64>,
         words: &dyn Fn(f64) -> String,
@@ -121,13 +125,13 @@ impl Past<'_> {
             current: current.map_or_else(|| "?".into(), |(_, value)| words(*value)),
             unknown: self.outside(columns.iter().map(|(time, _)| time.clone()).collect()),
             columns,
-            ..self.series(key, tone, total)
+            ..self.series(name, tone, total)
         }
     }
 
     fn incidents(
         &self,
-        key: &'static str,
+        name: (&'static str, Key),
         tone: Tone,
         unknown: Vec<Range<u64>>,
         count: &dyn Fn(&Incident) -> usize,
@@ -135,7 +139,8 @@ impl Past<'_> {
         let found: Vec<&Incident> = self.shown().filter(|incident| count(incident) > 0).collect();
         let least = (self.span.end - self.span.start) / MAX_COLUMNS + 1;
         let column = |incident: &&Incident| {
-            let expiry = incident.first_expiry_ms.filter(|_| key == "expired" && incident.kind != Kind::Expiry);
+            let expiry =
+                incident.first_expiry_ms.filter(|_| name.1 == Key::PastExpired && incident.kind != Kind::Expiry);
             let time = expiry.map_or_else(|| self.time_of(incident), |at_ms| at_ms..at_ms);
             let start = time.start.min(self.span.end - least);
             (unsigned(start..time.end.max(start + least)), 1.0)
@@ -147,11 +152,11 @@ impl Past<'_> {
         } else {
             self.t.fill(Key::PastSeen, &[("n", &found.iter().map(|one| count(one)).sum::<usize>())])
         };
-        Series { columns: found.iter().map(column).collect(), unknown, ..self.series(key, tone, total) }
+        Series { columns: found.iter().map(column).collect(), unknown, ..self.series(name, tone, total) }
     }
 
-    fn series(&self, key: &'static str, tone: Tone, total: String) -> Series {
-        let (name, totals) = (self.t.named(&format!("past.{key}")), [total, String::new()]);
+    fn series(&self, (key, name): (&'static str, Key), tone: Tone, total: String) -> Series {
+        let (name, totals) = (self.t.t(name), [total, String::new()]);
         Series {
             key,
             name,

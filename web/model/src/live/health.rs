@@ -133,7 +133,7 @@ fn role(t: &Texts, presence: Presence, server: &ServerView) -> String {
 
 fn remarks(t: &Texts, mirror: &Mirror, server: ServerId, concerns: &[Concern]) -> Vec<String> {
     if let Presence::Unknown(why) = mirror.presence(server) {
-        return vec![t.named(&format!("{}.help", wording::unread_key(why)))];
+        return vec![t.t(wording::unread_help_key(why))];
     }
 
     // The role says some of them, and the headline has one remedy for all servers.

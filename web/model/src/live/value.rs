@@ -1,5 +1,6 @@
 //! A znode's value as text, as JSON or as a hex dump.
 
+use crate::texts::Key;
 use std::fmt::Write as _;
 
 /// The bytes that are shown at a time. A browser needs seconds to lay out a megabyte.
@@ -28,11 +29,11 @@ impl Form {
     }
 
     /// Its name in the keys of texts.
-    pub fn name(self) -> &'static str {
+    pub fn title(self) -> Key {
         match self {
-            Form::Text => "text",
-            Form::Json => "json",
-            Form::Hex => "hex",
+            Form::Text => Key::ValueText,
+            Form::Json => Key::ValueJson,
+            Form::Hex => Key::ValueHex,
         }
     }
 

@@ -51,6 +51,16 @@ pub fn unread_key(why: Unread) -> Key {
     }
 }
 
+/// What to do about it.
+pub fn unread_help_key(why: Unread) -> Key {
+    match why {
+        Unread::NotReached => Key::LiveUnreadNotReachedHelp,
+        Unread::NoAnswer => Key::LiveUnreadNoAnswerHelp,
+        Unread::Disabled => Key::LiveUnreadDisabledHelp,
+        Unread::NotRecorded => Key::LiveUnreadNotRecordedHelp,
+    }
+}
+
 /// What the other servers say about one that the lab can't read.
 pub fn hearsay(t: &Texts, mirror: &Mirror, id: ServerId) -> Option<String> {
     let leader = mirror.known_leader().map(|(leader, _)| leader);

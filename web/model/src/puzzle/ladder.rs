@@ -1,6 +1,7 @@
-//! What the built-in puzzles have besides their files. Their hints and reasons are in `static/texts/*/puzzles.json`.
+//! What the built-in puzzles have besides their files.
 
 use super::facts::{A, B, copies, count, has_new_leader, has_on_disk, holds_lock, in_stage, is_confirmed, runs};
+use super::texts::{self, PuzzleTexts};
 use SolutionStep::{Ask, Cut, Kill, PauseClient, Repair, Restart, Until};
 use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
@@ -9,14 +10,14 @@ use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::typed::view::protocol::Stage;
 use zebu_core::typed::view::{DisplayState, WorldView};
 
-/// The number of hints of each puzzle.
-pub const HINTS: usize = 2;
+pub use super::texts::HINTS;
 
 /// For each client, the world in which the student last let it send a request.
 pub(super) type LastRequests = BTreeMap<ClientId, Rc<WorldView>>;
 
 pub struct Puzzle {
     pub name: &'static str,
+    pub texts: PuzzleTexts,
     /// The solution with the fewest known moves.
     pub solution: &'static [SolutionStep],
     /// What the menus of clients offer.
@@ -56,10 +57,6 @@ impl Puzzle {
     pub fn fewest_moves(&self) -> usize {
         self.solution.iter().filter(|step| matches!(step, Kill(_) | Cut(..) | PauseClient(_))).count()
     }
-
-    pub fn key_of(&self, part: &str) -> String {
-        format!("puzzle.{}.{part}", self.name)
-    }
 }
 
 impl SolutionStep {
@@ -76,9 +73,10 @@ impl SolutionStep {
     }
 }
 
-const fn puzzle(name: &'static str, solution: &'static [SolutionStep]) -> Puzzle {
+const fn puzzle(name: &'static str, texts: PuzzleTexts, solution: &'static [SolutionStep]) -> Puzzle {
     Puzzle {
         name,
+        texts,
         solution,
         requests: &[],
         allows_other_writes: false,
@@ -99,13 +97,16 @@ pub static LADDER: [Puzzle; 12] = [
         allows_other_writes: true,
         also_needs: |view, _| count(view, runs) < 3,
         is_missed: |view| !view.servers.last().is_some_and(runs),
-        ..puzzle("puzzle-no-majority", &[Kill(1), Kill(2), Kill(3)])
+        ..puzzle("puzzle-no-majority", texts::NO_MAJORITY, &[Kill(1), Kill(2), Kill(3)])
     },
-    Puzzle { allows_other_writes: true, ..puzzle("exercise-leader-steps-down", &[Cut(1, 5), Cut(2, 5), Cut(3, 5)]) },
+    Puzzle {
+        allows_other_writes: true,
+        ..puzzle("exercise-leader-steps-down", texts::LEADER_STEPS_DOWN, &[Cut(1, 5), Cut(2, 5), Cut(3, 5)])
+    },
     Puzzle {
         allows_other_writes: true,
         is_missed: |view| view.servers.last().is_some_and(|server| server.state != DisplayState::Leading),
-        ..puzzle("exercise-two-leaders", &[Cut(2, 5), Cut(3, 5), Cut(4, 5)])
+        ..puzzle("exercise-two-leaders", texts::TWO_LEADERS, &[Cut(2, 5), Cut(3, 5), Cut(4, 5)])
     },
     Puzzle {
         requests: &[(A, SET_PRICE), (B, GET_PRICE)],
@@ -114,37 +115,44 @@ pub static LADDER: [Puzzle; 12] = [
         is_missed: |view| copies(view, "/price", "new") == view.servers.len(),
         ..puzzle(
             "puzzle-stale-read",
+            texts::STALE_READ,
             &[Cut(1, 3), Ask(A, SET_PRICE), Until(|view| is_confirmed(view, SET_PRICE)), Ask(B, GET_PRICE)],
         )
     },
     Puzzle {
         also_needs: |view, _| holds_lock(view, A) && holds_lock(view, B),
         is_missed: |view| holds_lock(view, B),
-        ..puzzle("puzzle-two-lock-holders", &[PauseClient(A)])
+        ..puzzle("puzzle-two-lock-holders", texts::TWO_LOCK_HOLDERS, &[PauseClient(A)])
     },
     Puzzle {
         is_missed: |view| {
             let knows = |stage| matches!(stage, Stage::Committed | Stage::Aborted);
             view.servers.iter().skip(1).filter_map(|server| server.protocol.as_ref()).any(|state| knows(state.stage))
         },
-        ..puzzle("puzzle-block-2pc", &[Until(|view| in_stage(view, Stage::Prepared) == 3), Kill(1)])
+        ..puzzle("puzzle-block-2pc", texts::BLOCK_2PC, &[Until(|view| in_stage(view, Stage::Prepared) == 3), Kill(1)])
     },
     Puzzle {
         is_missed: |view| is_confirmed(view, ORDER),
         ..puzzle(
             "exercise-unknown-result",
+            texts::UNKNOWN_RESULT,
             &[Until(|view| count(view, |server| has_on_disk(server, "/order")) > 0), Kill(5)],
         )
     },
     Puzzle {
         is_missed: |view| copies(view, "/order", "1") > 0,
-        ..puzzle("puzzle-discarded-write", &[Cut(1, 3), Cut(2, 3), Until(has_new_leader), Repair(1, 3), Repair(2, 3)])
+        ..puzzle(
+            "puzzle-discarded-write",
+            texts::DISCARDED_WRITE,
+            &[Cut(1, 3), Cut(2, 3), Until(has_new_leader), Repair(1, 3), Repair(2, 3)],
+        )
     },
     Puzzle {
         also_needs: |view, _| is_confirmed(view, ORDER),
         is_missed: |view| count(view, |server| has_on_disk(server, "/order")) >= 2,
         ..puzzle(
             "puzzle-lose-a-write",
+            texts::LOSE_A_WRITE,
             &[Until(|view| is_confirmed(view, ORDER)), Kill(1), Kill(2), Kill(3), Restart(1), Restart(2), Restart(3)],
         )
     },
@@ -153,6 +161,7 @@ pub static LADDER: [Puzzle; 12] = [
         allows_other_writes: true,
         ..puzzle(
             "exercise-elect-server-1",
+            texts::ELECT_SERVER_1,
             &[
                 Kill(2),
                 Kill(3),
@@ -169,6 +178,7 @@ pub static LADDER: [Puzzle; 12] = [
         is_missed: |view| in_stage(view, Stage::Committed).max(in_stage(view, Stage::Aborted)) == view.servers.len(),
         ..puzzle(
             "puzzle-split-3pc",
+            texts::SPLIT_3PC,
             &[Until(|view| in_stage(view, Stage::PreCommitting) > 0), Cut(1, 4), Cut(2, 4), Cut(3, 4)],
         )
     },
@@ -179,6 +189,7 @@ pub static LADDER: [Puzzle; 12] = [
         lasts: 15,
         ..puzzle(
             "puzzle-stop-all-writes",
+            texts::STOP_ALL_WRITES,
             &[
                 Cut(1, 5),
                 Cut(2, 5),

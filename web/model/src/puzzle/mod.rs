@@ -4,3 +4,4 @@ mod facts;
 pub mod ladder;
 pub mod moves;
 pub mod referee;
+mod texts;

@@ -19,5 +19,4 @@ fn a_lesson_shows_open_panels_only_on_request() {
 
     state.reduce(Action::Show(Panel::Server));
     assert_eq!(state.shown_panels(), [Panel::Server, Panel::Events]);
-    assert!(Panel::ALL.iter().all(|panel| state.texts.has(&format!("panel.{}", panel.name()))));
 }

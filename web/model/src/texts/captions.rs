@@ -1,5 +1,6 @@
 //! Captions: what happened and why, in the reader's language.
 
+use crate::texts::invariants;
 use crate::texts::next_event::place;
 use crate::texts::{Caption, Key, Lang, Texts, capital, faults, members, protocols, recipes, responses};
 use zebu_core::id::ServerId;
@@ -143,9 +144,8 @@ pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
 }
 
 fn violation(t: &Texts, rule: &str, detail: &str) -> (String, String) {
-    let meaning = format!("violated.{rule}");
-    let why = if t.has(&meaning) { t.named(&meaning) } else { diagnosis(t, detail) };
-    (t.fill(Key::EventViolation, &[("rule", &t.named(&format!("check.{rule}")))]), why)
+    let why = invariants::violation_key(rule).map_or_else(|| diagnosis(t, detail), |key| t.t(key));
+    (t.fill(Key::EventViolation, &[("rule", &invariants::title(t, rule))]), why)
 }
 
 /// The core's own words, which are English. Operators of real servers need them in any language.

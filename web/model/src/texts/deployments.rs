@@ -7,24 +7,37 @@ use zebu_core::sim::deployment::{Deployment, DeploymentError, Location, Preset};
 /// The name of a deployment. That of a preset is translated.
 pub fn name(texts: &Texts, deployment: &Deployment) -> String {
     match Preset::named(&deployment.name) {
-        Some(preset) => texts.named(&format!("deployment.preset.{}", preset.name())),
+        Some(known) => preset(texts, known),
         None if deployment.name.is_empty() => texts.t(Key::DeploymentUnnamed),
         None => deployment.name.clone(),
     }
 }
 
+pub fn preset(texts: &Texts, preset: Preset) -> String {
+    texts.t(match preset {
+        Preset::OneSite => Key::DeploymentPresetOneSite,
+        Preset::TwoSites => Key::DeploymentPresetTwoSites,
+        Preset::TieBreaker => Key::DeploymentPresetTieBreaker,
+        Preset::ThreeRegions => Key::DeploymentPresetThreeRegions,
+    })
+}
+
 /// Why a deployment can't be simulated, and what to do.
 pub fn refusal(texts: &Texts, error: &DeploymentError) -> String {
-    let of_location = |key: &str, location: &Location| match location {
-        Location::Server(id) => texts.fill_named(&format!("{key}-server"), &[("id", id)]),
-        Location::Site(name) => texts.fill_named(&format!("{key}-site"), &[("name", name)]),
+    let of_location = |of_server, of_site, location: &Location| match location {
+        Location::Server(id) => texts.fill(of_server, &[("id", id)]),
+        Location::Site(name) => texts.fill(of_site, &[("name", name)]),
     };
     match error {
         DeploymentError::OutOfRange { setting, allowed, .. } => out_of_range(texts, setting, allowed),
         DeploymentError::InvalidName => texts.t(Key::DeploymentInvalidName),
         DeploymentError::InvalidHost(id) => texts.fill(Key::DeploymentInvalidHost, &[("id", id)]),
-        DeploymentError::Duplicate(location) => of_location("deployment.duplicate", location),
-        DeploymentError::Unknown(location) => of_location("deployment.unknown", location),
+        DeploymentError::Duplicate(location) => {
+            of_location(Key::DeploymentDuplicateServer, Key::DeploymentDuplicateSite, location)
+        }
+        DeploymentError::Unknown(location) => {
+            of_location(Key::DeploymentUnknownServer, Key::DeploymentUnknownSite, location)
+        }
         DeploymentError::MixedRoundTrip => texts.t(Key::DeploymentMixedRoundTrip),
         DeploymentError::Members(reason) => texts.fill(Key::DeploymentMembers, &[("reason", reason)]),
         DeploymentError::NoQuorum => texts.t(Key::DeploymentNoQuorum),
@@ -34,8 +47,31 @@ pub fn refusal(texts: &Texts, error: &DeploymentError) -> String {
 
 /// The name of a field of a deployment. A key of `zoo.cfg` stays as it is.
 pub fn setting(texts: &Texts, field: &str) -> String {
-    let key = format!("deployment.setting.{field}");
-    if texts.has(&key) { texts.named(&key) } else { field.into() }
+    texts.t(match field {
+        "servers" => Key::DeploymentSettingServers,
+        "sites" => Key::DeploymentSettingSites,
+        "clients" => Key::DeploymentSettingClients,
+        "local_round_trip_us" => Key::DeploymentSettingLocalRoundTripUs,
+        "remote_round_trip_us" => Key::DeploymentSettingRemoteRoundTripUs,
+        "round_trips.us" => Key::DeploymentSettingRoundTripsUs,
+        "sync_us" => Key::DeploymentSettingSyncUs,
+        "tickTime" => Key::DeploymentSettingTickTime,
+        "writes_per_second" => Key::DeploymentSettingWritesPerSecond,
+        "reads_per_second" => Key::DeploymentSettingReadsPerSecond,
+        "session_ms" => Key::DeploymentSettingSessionMs,
+        "id" => Key::DeploymentSettingId,
+        "host" => Key::DeploymentSettingHost,
+        "site" => Key::DeploymentSettingSite,
+        "role" => Key::DeploymentSettingRole,
+        "weight" => Key::DeploymentSettingWeight,
+        "group" => Key::DeploymentSettingGroup,
+        "groups" => Key::DeploymentSettingGroups,
+        "leader" => Key::DeploymentSettingLeader,
+        "data_mb" => Key::DeploymentSettingDataMb,
+        "bandwidth_mbit" => Key::DeploymentSettingBandwidthMbit,
+        "read_only" => Key::DeploymentSettingReadOnly,
+        _ => return field.into(),
+    })
 }
 
 /// Microseconds as milliseconds, with as many decimals as they need.

@@ -1,6 +1,8 @@
 //! The lab's glossary: finds terms in a text, so that each can be explained in place.
 
+use crate::texts::Key;
 use crate::texts::{Lang, Texts};
+use Field::{AtomicCommit, Paxos, Raft, Zab};
 use zebu_core::sim::spec::Protocol;
 
 /// Whose terms a text uses. The same word means another thing in another protocol.
@@ -23,31 +25,25 @@ impl Field {
             Protocol::Raft { .. } => Field::Raft,
         }
     }
-
-    /// Its name in the keys of its own texts. Those of Zab have none.
-    pub(super) fn name(self) -> Option<&'static str> {
-        match self {
-            Field::Zab => None,
-            Field::AtomicCommit => Some("atomic-commit"),
-            Field::Paxos => Some("paxos"),
-            Field::Raft => Some("raft"),
-        }
-    }
 }
 
-/// A term: its key, and how it is written in English and in Chinese.
+/// A term: its name, and how it is written in English and in Chinese.
 struct Term {
     key: &'static str,
     en: &'static [&'static str],
     zh: &'static [&'static str],
+    /// Its explanation in each field that has it.
+    meanings: &'static [(Field, Key)],
 }
 
-const fn term(key: &'static str, en: &'static [&'static str], zh: &'static [&'static str]) -> Term {
-    Term { key, en, zh }
+const fn term(
+    key: &'static str,
+    en: &'static [&'static str],
+    zh: &'static [&'static str],
+    meanings: &'static [(Field, Key)],
+) -> Term {
+    Term { key, en, zh, meanings }
 }
-
-/// The terms that mean the same in all protocols.
-const COMMON: [&str; 2] = ["partition", "invariant"];
 
 /// Phrases in which a term has another meaning.
 const OTHER_MEANINGS: [&str; 12] = [
@@ -65,76 +61,187 @@ const OTHER_MEANINGS: [&str; 12] = [
     "Watch ",
 ];
 
-/// All terms. The explanation is `glossary.<key>` in Zab, and `glossary.<field>.<key>` elsewhere.
+/// All terms.
 const TERMS: &[Term] = &[
-    term("ensemble", &["ensemble"], &["集群"]),
-    term("leader", &["leader", "leads", "leading"], &["领导者", "领导"]),
-    term("follower", &["follower", "followers", "follows"], &["跟随者", "跟随"]),
-    term("observer", &["observer", "observers"], &["观察者"]),
-    term("looking", &["looking", "looks for a leader"], &["寻找领导者"]),
-    term("election", &["election", "elects", "elect", "elected"], &["选举", "当选"]),
-    term("vote", &["vote", "votes", "voting"], &["选票", "投票"]),
-    term("round", &["election round", "one round"], &["轮次", "轮选举"]),
-    term("epoch", &["epoch", "epochs"], &["纪元"]),
-    term("zxid", &["zxid", "zxids"], &["zxid", "事务编号"]),
-    term("znode", &["znode", "znodes"], &["znode", "节点"]),
-    term("ephemeral", &["ephemeral", "ephemerals"], &["临时节点", "临时顺序节点"]),
-    term("sequential", &["sequential"], &["顺序节点"]),
-    term("partition", &["partition"], &["网络分区", "分区"]),
-    term("heartbeat", &["heartbeat", "heartbeats", "ping", "pings"], &["心跳"]),
-    term("quorum", &["quorum", "majority", "more than half"], &["多数派", "过半数", "过半", "多数"]),
-    term("minority", &["minority"], &["少数派"]),
-    term("proposal", &["proposal", "proposals"], &["提案"]),
+    term("ensemble", &["ensemble"], &["集群"], &[(Zab, Key::GlossaryEnsemble)]),
+    term(
+        "leader",
+        &["leader", "leads", "leading"],
+        &["领导者", "领导"],
+        &[(Zab, Key::GlossaryLeader), (Paxos, Key::GlossaryPaxosLeader), (Raft, Key::GlossaryRaftLeader)],
+    ),
+    term(
+        "follower",
+        &["follower", "followers", "follows"],
+        &["跟随者", "跟随"],
+        &[(Zab, Key::GlossaryFollower), (Raft, Key::GlossaryRaftFollower)],
+    ),
+    term("observer", &["observer", "observers"], &["观察者"], &[(Zab, Key::GlossaryObserver)]),
+    term("looking", &["looking", "looks for a leader"], &["寻找领导者"], &[(Zab, Key::GlossaryLooking)]),
+    term(
+        "election",
+        &["election", "elects", "elect", "elected"],
+        &["选举", "当选"],
+        &[(Zab, Key::GlossaryElection), (Raft, Key::GlossaryRaftElection)],
+    ),
+    term(
+        "vote",
+        &["vote", "votes", "voting"],
+        &["选票", "投票"],
+        &[(Zab, Key::GlossaryVote), (AtomicCommit, Key::GlossaryAtomicCommitVote), (Raft, Key::GlossaryRaftVote)],
+    ),
+    term("round", &["election round", "one round"], &["轮次", "轮选举"], &[(Zab, Key::GlossaryRound)]),
+    term("epoch", &["epoch", "epochs"], &["纪元"], &[(Zab, Key::GlossaryEpoch)]),
+    term("zxid", &["zxid", "zxids"], &["zxid", "事务编号"], &[(Zab, Key::GlossaryZxid)]),
+    term("znode", &["znode", "znodes"], &["znode", "节点"], &[(Zab, Key::GlossaryZnode)]),
+    term("ephemeral", &["ephemeral", "ephemerals"], &["临时节点", "临时顺序节点"], &[(Zab, Key::GlossaryEphemeral)]),
+    term("sequential", &["sequential"], &["顺序节点"], &[(Zab, Key::GlossarySequential)]),
+    term(
+        "partition",
+        &["partition"],
+        &["网络分区", "分区"],
+        &[
+            (Zab, Key::GlossaryPartition),
+            (AtomicCommit, Key::GlossaryPartition),
+            (Paxos, Key::GlossaryPartition),
+            (Raft, Key::GlossaryPartition),
+        ],
+    ),
+    term(
+        "heartbeat",
+        &["heartbeat", "heartbeats", "ping", "pings"],
+        &["心跳"],
+        &[(Zab, Key::GlossaryHeartbeat), (Raft, Key::GlossaryRaftHeartbeat)],
+    ),
+    term(
+        "quorum",
+        &["quorum", "majority", "more than half"],
+        &["多数派", "过半数", "过半", "多数"],
+        &[(Zab, Key::GlossaryQuorum), (Paxos, Key::GlossaryPaxosQuorum), (Raft, Key::GlossaryRaftQuorum)],
+    ),
+    term("minority", &["minority"], &["少数派"], &[(Zab, Key::GlossaryMinority)]),
+    term(
+        "proposal",
+        &["proposal", "proposals"],
+        &["提案"],
+        &[(Zab, Key::GlossaryProposal), (Paxos, Key::GlossaryPaxosProposal)],
+    ),
     term(
         "ack",
         &["acknowledgement", "acknowledgements", "ACK", "ACKs", "acknowledge", "acknowledges"],
         &["确认", "ACK"],
+        &[(Zab, Key::GlossaryAck)],
     ),
-    term("commit", &["commit", "commits", "committed"], &["提交"]),
-    term("broadcast", &["broadcast"], &["广播"]),
-    term("discovery", &["discovery"], &["发现阶段"]),
-    term("synchronisation", &["synchronisation"], &["同步阶段"]),
-    term("log", &["log", "logs", "logged"], &["事务日志", "日志"]),
-    term("snapshot", &["snapshot", "snapshots"], &["快照"]),
-    term("session", &["session", "sessions"], &["会话"]),
-    term("expiry", &["expired", "expires", "expiry"], &["过期"]),
-    term("watch", &["watch", "watches", "watching"], &["监听"]),
-    term("split-brain", &["split brain"], &["脑裂"]),
-    term("invariant", &["invariant", "invariants"], &["不变量"]),
-    term("transaction", &["transaction", "transactions"], &["事务"]),
-    term("diff", &["DIFF"], &["DIFF"]),
-    term("trunc", &["TRUNC"], &["TRUNC"]),
-    term("snap", &["SNAP"], &["SNAP"]),
-    term("newleader", &["NEWLEADER"], &["NEWLEADER"]),
-    term("sync", &["sync"], &["sync"]),
-    term("inform", &["INFORM"], &["INFORM"]),
-    term("established", &["established"], &["已确立", "尚未确立"]),
-    term("learner", &["learner", "learners"], &["学习者"]),
-    term("container", &["container", "containers"], &["容器节点"]),
-    term("ttl", &["TTL"], &["TTL"]),
-    term("token", &["fencing token"], &["防护令牌"]),
-    term("digest", &["digest"], &["摘要"]),
-    term("term", &["term", "terms"], &["任期"]),
-    term("candidate", &["candidate", "candidates"], &["候选者"]),
-    term("entry", &["entry", "entries"], &["条目"]),
-    term("election-timeout", &["election timeout", "election timeouts"], &["选举超时"]),
-    term("coordinator", &["coordinator", "coordinates"], &["协调者"]),
-    term("participant", &["participant", "participants"], &["参与者"]),
-    term("abort", &["abort", "aborts", "aborted"], &["中止", "ABORT"]),
-    term("blocked", &["blocked"], &["阻塞"]),
-    term("pre-commit", &["pre-commit", "pre-committed"], &["预提交", "PRE-COMMIT"]),
-    term("protocol-name", &["two-phase commit", "three-phase commit"], &["两阶段提交", "三阶段提交"]),
-    term("proposer", &["proposer", "proposers"], &["提议者"]),
-    term("acceptor", &["acceptor", "acceptors"], &["接受者"]),
-    term("promise", &["promise", "promises", "promised"], &["承诺"]),
-    term("chosen", &["chosen"], &["选定"]),
+    term(
+        "commit",
+        &["commit", "commits", "committed"],
+        &["提交"],
+        &[(Zab, Key::GlossaryCommit), (AtomicCommit, Key::GlossaryAtomicCommitCommit), (Raft, Key::GlossaryRaftCommit)],
+    ),
+    term("broadcast", &["broadcast"], &["广播"], &[(Zab, Key::GlossaryBroadcast)]),
+    term("discovery", &["discovery"], &["发现阶段"], &[(Zab, Key::GlossaryDiscovery)]),
+    term("synchronisation", &["synchronisation"], &["同步阶段"], &[(Zab, Key::GlossarySynchronisation)]),
+    term(
+        "log",
+        &["log", "logs", "logged"],
+        &["事务日志", "日志"],
+        &[
+            (Zab, Key::GlossaryLog),
+            (AtomicCommit, Key::GlossaryAtomicCommitLog),
+            (Paxos, Key::GlossaryPaxosLog),
+            (Raft, Key::GlossaryRaftLog),
+        ],
+    ),
+    term("snapshot", &["snapshot", "snapshots"], &["快照"], &[(Zab, Key::GlossarySnapshot)]),
+    term("session", &["session", "sessions"], &["会话"], &[(Zab, Key::GlossarySession)]),
+    term("expiry", &["expired", "expires", "expiry"], &["过期"], &[(Zab, Key::GlossaryExpiry)]),
+    term("watch", &["watch", "watches", "watching"], &["监听"], &[(Zab, Key::GlossaryWatch)]),
+    term("split-brain", &["split brain"], &["脑裂"], &[(Zab, Key::GlossarySplitBrain)]),
+    term(
+        "invariant",
+        &["invariant", "invariants"],
+        &["不变量"],
+        &[
+            (Zab, Key::GlossaryInvariant),
+            (AtomicCommit, Key::GlossaryInvariant),
+            (Paxos, Key::GlossaryInvariant),
+            (Raft, Key::GlossaryInvariant),
+        ],
+    ),
+    term(
+        "transaction",
+        &["transaction", "transactions"],
+        &["事务"],
+        &[(Zab, Key::GlossaryTransaction), (AtomicCommit, Key::GlossaryAtomicCommitTransaction)],
+    ),
+    term("diff", &["DIFF"], &["DIFF"], &[(Zab, Key::GlossaryDiff)]),
+    term("trunc", &["TRUNC"], &["TRUNC"], &[(Zab, Key::GlossaryTrunc)]),
+    term("snap", &["SNAP"], &["SNAP"], &[(Zab, Key::GlossarySnap)]),
+    term("newleader", &["NEWLEADER"], &["NEWLEADER"], &[(Zab, Key::GlossaryNewleader)]),
+    term("sync", &["sync"], &["sync"], &[(Zab, Key::GlossarySync)]),
+    term("inform", &["INFORM"], &["INFORM"], &[(Zab, Key::GlossaryInform)]),
+    term("established", &["established"], &["已确立", "尚未确立"], &[(Zab, Key::GlossaryEstablished)]),
+    term(
+        "learner",
+        &["learner", "learners"],
+        &["学习者"],
+        &[(Zab, Key::GlossaryLearner), (Paxos, Key::GlossaryPaxosLearner)],
+    ),
+    term("container", &["container", "containers"], &["容器节点"], &[(Zab, Key::GlossaryContainer)]),
+    term("ttl", &["TTL"], &["TTL"], &[(Zab, Key::GlossaryTtl)]),
+    term("token", &["fencing token"], &["防护令牌"], &[(Zab, Key::GlossaryToken)]),
+    term("digest", &["digest"], &["摘要"], &[(Zab, Key::GlossaryDigest)]),
+    term("term", &["term", "terms"], &["任期"], &[(Raft, Key::GlossaryRaftTerm)]),
+    term("candidate", &["candidate", "candidates"], &["候选者"], &[(Raft, Key::GlossaryRaftCandidate)]),
+    term("entry", &["entry", "entries"], &["条目"], &[(Raft, Key::GlossaryRaftEntry)]),
+    term(
+        "election-timeout",
+        &["election timeout", "election timeouts"],
+        &["选举超时"],
+        &[(Raft, Key::GlossaryRaftElectionTimeout)],
+    ),
+    term(
+        "coordinator",
+        &["coordinator", "coordinates"],
+        &["协调者"],
+        &[(AtomicCommit, Key::GlossaryAtomicCommitCoordinator)],
+    ),
+    term(
+        "participant",
+        &["participant", "participants"],
+        &["参与者"],
+        &[(AtomicCommit, Key::GlossaryAtomicCommitParticipant)],
+    ),
+    term(
+        "abort",
+        &["abort", "aborts", "aborted"],
+        &["中止", "ABORT"],
+        &[(AtomicCommit, Key::GlossaryAtomicCommitAbort)],
+    ),
+    term("blocked", &["blocked"], &["阻塞"], &[(AtomicCommit, Key::GlossaryAtomicCommitBlocked)]),
+    term(
+        "pre-commit",
+        &["pre-commit", "pre-committed"],
+        &["预提交", "PRE-COMMIT"],
+        &[(AtomicCommit, Key::GlossaryAtomicCommitPreCommit)],
+    ),
+    term(
+        "protocol-name",
+        &["two-phase commit", "three-phase commit"],
+        &["两阶段提交", "三阶段提交"],
+        &[(AtomicCommit, Key::GlossaryAtomicCommitProtocolName)],
+    ),
+    term("proposer", &["proposer", "proposers"], &["提议者"], &[(Paxos, Key::GlossaryPaxosProposer)]),
+    term("acceptor", &["acceptor", "acceptors"], &["接受者"], &[(Paxos, Key::GlossaryPaxosAcceptor)]),
+    term("promise", &["promise", "promises", "promised"], &["承诺"], &[(Paxos, Key::GlossaryPaxosPromise)]),
+    term("chosen", &["chosen"], &["选定"], &[(Paxos, Key::GlossaryPaxosChosen)]),
 ];
 
 /// A piece of a text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Part {
     pub text: String,
-    /// The term it is, as the last part of its key.
+    /// The term it is.
     pub term: Option<&'static str>,
 }
 
@@ -192,11 +299,9 @@ fn longest(lang: Lang, text: &str) -> Option<(&'static str, usize)> {
 
 /// A term's explanation; `None` if this protocol has no such term.
 pub fn explanation(t: &Texts, term: &str) -> Option<String> {
-    let key = match t.field.name() {
-        Some(field) if !COMMON.contains(&term) => format!("glossary.{field}.{term}"),
-        Some(_) | None => format!("glossary.{term}"),
-    };
-    t.has(&key).then(|| t.named(&key))
+    let term = TERMS.iter().find(|known| known.key == term)?;
+    let (_, key) = term.meanings.iter().find(|(field, _)| *field == t.field)?;
+    Some(t.t(*key))
 }
 
 #[cfg(test)]

@@ -12,10 +12,6 @@ pub(super) fn names() -> &'static [&'static str] {
     &NAMES
 }
 
-pub(super) fn position(name: &str) -> Option<usize> {
-    names().binary_search(&name).ok()
-}
-
 impl Key {
     /// As the files have it: `lesson.hint.next`.
     pub fn name(self) -> &'static str {
@@ -60,25 +56,16 @@ mod tests {
 
     #[test]
     fn every_text_is_used() {
-        let folders = ["src", "../src", "../../core/scenario-file/src"];
+        let folders = ["src", "../src"];
         let code: String = folders.map(|folder| code(&Path::new(env!("CARGO_MANIFEST_DIR")).join(folder))).concat();
         let variant = |rest: &str| rest.split(|c: char| !c.is_alphanumeric()).next().unwrap().to_lowercase();
         let variants: BTreeSet<String> = code.split("Key::").map(variant).collect();
-        let literals: BTreeSet<&str> = code.split('"').map(|literal| literal.split('{').next().unwrap()).collect();
 
+        let replacements = [IN_ATOMIC_COMMIT, IN_PAXOS, IN_RAFT, REAL, WEIGHTED].concat();
         let is_named = |key: &str| variants.contains(&key.replace(['.', '-', '_'], "").to_lowercase());
-        let is_used = |key: &str| {
-            let is_composed = key.match_indices(['.', '-']).any(|(at, _)| literals.contains(&key[..=at]));
-            let is_addition =
-                key.rsplit_once(['.', '-']).is_some_and(|(main, _)| is_named(main) || literals.contains(main));
-            is_named(key) || is_composed || is_addition
-        };
-        let usual = |key: &'static str| match key.split_once('.') {
-            Some(("real" | "weighted" | "in-raft" | "in-paxos" | "in-atomic-commit", rest)) => rest,
-            _ => key,
-        };
-        let unused: Vec<_> =
-            names().iter().filter(|key| position(usual(key)).is_none() || !is_used(usual(key))).collect();
+        let is_replacement = |key: &str| replacements.iter().any(|(_, replacement)| replacement.name() == key);
+
+        let unused: Vec<_> = names().iter().filter(|key| !is_named(key) && !is_replacement(key)).collect();
         assert!(unused.is_empty(), "{unused:?}");
     }
 }

@@ -6,6 +6,7 @@ pub mod deployments;
 pub mod failures;
 pub mod faults;
 pub mod glossary;
+pub mod invariants;
 mod key;
 pub mod members;
 pub mod messages;
@@ -17,6 +18,7 @@ pub mod recipes;
 pub mod responses;
 pub mod seat;
 pub mod states;
+mod steps;
 
 pub use key::Key;
 
@@ -122,8 +124,11 @@ impl Texts {
     pub fn about(lang: Lang, protocol: Protocol) -> Rc<Texts> {
         let mut table: Vec<_> = lang.source().split('\n').collect();
         let field = Field::of(protocol);
-        if let Some(name) = field.name() {
-            prefer(&mut table, &format!("in-{name}."));
+        match field {
+            Field::Zab => {}
+            Field::AtomicCommit => prefer(&mut table, key::IN_ATOMIC_COMMIT),
+            Field::Paxos => prefer(&mut table, key::IN_PAXOS),
+            Field::Raft => prefer(&mut table, key::IN_RAFT),
         }
         Rc::new(Texts { lang, field, is_real: false, is_about_seat: false, is_weighted: false, table })
     }
@@ -132,7 +137,7 @@ impl Texts {
     pub fn about_real_servers(lang: Lang) -> Rc<Texts> {
         let usual = Texts::load(lang);
         let mut table = usual.table.clone();
-        prefer(&mut table, "real.");
+        prefer(&mut table, key::REAL);
         Rc::new(Texts { is_real: true, table, ..*usual })
     }
 
@@ -145,7 +150,7 @@ impl Texts {
     /// The same texts for an ensemble with groups and weights: `weighted.KEY` replaces `KEY`.
     pub fn weighted(&self) -> Rc<Texts> {
         let mut table = self.table.clone();
-        prefer(&mut table, "weighted.");
+        prefer(&mut table, key::WEIGHTED);
         Rc::new(Texts { is_weighted: true, table, ..*self })
     }
 
@@ -156,22 +161,6 @@ impl Texts {
     /// A text with `{name}` replaced by a value, and `{name|byte|bytes}` by the form that suits the value.
     pub fn fill(&self, key: Key, values: &[(&str, &dyn Display)]) -> String {
         filled(self.table[key as usize], values)
-    }
-
-    /// Whether there is a text with this key.
-    pub fn has(&self, key: &str) -> bool {
-        key::position(key).is_some()
-    }
-
-    /// Like [`Texts::t`], for a key that contains a name from elsewhere, such as that of an invariant. The compiler
-    /// can't check such a key. If it is missing, the key itself is shown.
-    pub fn named(&self, key: &str) -> String {
-        key::position(key).map_or(key, |position| self.table[position]).into()
-    }
-
-    /// Like [`Texts::fill`], with a key as for [`Texts::named`].
-    pub fn fill_named(&self, key: &str, values: &[(&str, &dyn Display)]) -> String {
-        filled(&self.named(key), values)
     }
 
     /// A text of a scenario in this language.
@@ -212,12 +201,10 @@ impl Texts {
     }
 }
 
-/// Lets each text whose key begins with `prefix` replace the text whose key is the rest.
-fn prefer(table: &mut [&'static str], prefix: &str) {
-    for (position, name) in key::names().iter().enumerate() {
-        if let Some(replaced) = name.strip_prefix(prefix).and_then(key::position) {
-            table[replaced] = table[position];
-        }
+/// Lets the second text of each pair replace the first.
+fn prefer(table: &mut [&'static str], replacements: &[(Key, Key)]) {
+    for (usual, replacement) in replacements {
+        table[*usual as usize] = table[*replacement as usize];
     }
 }
 
@@ -263,16 +250,16 @@ mod tests {
     use super::*;
     use zebu_core::collections::BTreeSet;
 
-    fn holes(text: &str) -> BTreeSet<&str> {
+    fn placeholders(text: &str) -> BTreeSet<&str> {
         text.split('{').skip(1).filter_map(|rest| rest.split(['}', '|']).next()).collect()
     }
 
     #[test]
-    fn both_languages_have_the_same_holes() {
+    fn both_languages_have_the_same_placeholders() {
         let (en, zh) = (Texts::load(Lang::En), Texts::load(Lang::Zh));
         for (key, (en, zh)) in key::names().iter().zip(en.table.iter().zip(&zh.table)) {
             assert!(!en.trim().is_empty(), "{key} is empty");
-            assert_eq!(holes(en), holes(zh), "{key}");
+            assert_eq!(placeholders(en), placeholders(zh), "{key}");
         }
     }
 
@@ -305,7 +292,6 @@ mod tests {
         assert_eq!(en.duration(2_140_000), "2.1 s");
         assert_eq!(en.duration(8_300), "8.3 ms");
         assert_eq!(zh.duration(240_000), "240 毫秒");
-        assert_eq!(en.named("no.such.key"), "no.such.key");
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Texts of the compared protocols.
 
 use crate::texts::messages;
+use crate::texts::steps;
 use crate::texts::{Caption, Key, Texts, capital};
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
@@ -9,6 +10,7 @@ use zebu_core::typed::message::MessageKind;
 use zebu_core::typed::step::ProtocolStep;
 use zebu_core::typed::step::{AbortReason, StepValue};
 use zebu_core::typed::view::ProtocolView;
+use zebu_core::typed::view::protocol::Role;
 use zebu_core::typed::view::protocol::{Fact, Stage, StepKind};
 
 /// The caption of a turn.
@@ -17,23 +19,17 @@ pub fn caption(t: &Texts, server: ServerId, note: &ProtocolStep) -> Caption {
     order::sort(&mut by);
     let by = t.servers(&by);
 
-    let key = match note.raft {
-        Some(step) => format!("protocol.raft.{}", step.name()),
-        None => format!("protocol.turn.{}", note.kind.name()),
-    };
+    let (key, usual_reason) = note.raft.map_or_else(|| steps::keys(note.kind), steps::raft_keys);
     let values: [(&str, &dyn std::fmt::Display); 4] =
         [("s", &server), ("id", &note.id), ("value", &step_value(t, &note.value)), ("by", &by)];
     let reason = match (note.kind, &note.value) {
-        (_, StepValue::Abort(AbortReason::VotedNo)) => "no",
-        (_, StepValue::Abort(AbortReason::Timeout)) => "timeout",
-        (_, StepValue::Abort(AbortReason::Restart)) => "restart",
-        (StepKind::Promises, StepValue::Nothing) if note.raft.is_none() => "first",
-        _ => "why",
+        (_, StepValue::Abort(AbortReason::VotedNo)) => Key::ProtocolTurnDecidesAbortNo,
+        (_, StepValue::Abort(AbortReason::Timeout)) => Key::ProtocolTurnDecidesAbortTimeout,
+        (_, StepValue::Abort(AbortReason::Restart)) => Key::ProtocolTurnDecidesAbortRestart,
+        (StepKind::Promises, StepValue::Nothing) if note.raft.is_none() => Key::ProtocolTurnPromisesFirst,
+        _ => usual_reason,
     };
-    Caption {
-        text: capital(&t.fill_named(&key, &values)),
-        why: capital(&t.fill_named(&format!("{key}.{reason}"), &values)),
-    }
+    Caption { text: capital(&t.fill(key, &values)), why: capital(&t.fill(reason, &values)) }
 }
 
 pub fn step_value(t: &Texts, value: &StepValue) -> String {
@@ -54,7 +50,21 @@ pub fn step_value(t: &Texts, value: &StepValue) -> String {
 
 /// The role of a server, in a word.
 pub fn role(t: &Texts, model: &ProtocolView) -> String {
-    t.named(&format!("protocol.role.{}", model.role.name()))
+    t.t(role_key(model.role))
+}
+
+pub fn role_key(role: Role) -> Key {
+    match role {
+        Role::Coordinator => Key::ProtocolRoleCoordinator,
+        Role::Participant => Key::ProtocolRoleParticipant,
+        Role::Proposer => Key::ProtocolRoleProposer,
+        Role::Acceptor => Key::ProtocolRoleAcceptor,
+        Role::Looking => Key::ProtocolRoleLooking,
+        Role::Prospective => Key::ProtocolRoleProspective,
+        Role::Leader => Key::ProtocolRoleLeader,
+        Role::Follower => Key::ProtocolRoleFollower,
+        Role::Candidate => Key::ProtocolRoleCandidate,
+    }
 }
 
 /// How far it is, in a word or two.
@@ -128,7 +138,7 @@ pub fn label(t: &Texts, id: ServerId, model: &ProtocolView, role: &str) -> Strin
     t.fill(Key::ProtocolStageLabel, &[("id", &id), ("role", &role), ("stage", &stage), ("about", &model.about)])
 }
 
-/// The protocols that can be chosen, with the ends of their texts' keys.
+/// The protocols that can be chosen, with their names in an address.
 pub const PROTOCOLS: [(&str, Protocol); 8] = [
     ("zookeeper", Protocol::ZooKeeper),
     ("two-phase-commit", Protocol::TwoPhaseCommit),
@@ -140,7 +150,7 @@ pub const PROTOCOLS: [(&str, Protocol); 8] = [
     ("raft", Protocol::RAFT),
 ];
 
-/// The end of the key of a protocol's name, which is also its name in an address.
+/// A protocol's name in an address.
 pub fn protocol_key(protocol: Protocol) -> &'static str {
     let known = PROTOCOLS.iter().find(|(_, p)| *p == protocol).map(|(name, _)| *name);
     // With other options it is still the same protocol.
@@ -148,39 +158,25 @@ pub fn protocol_key(protocol: Protocol) -> &'static str {
 }
 
 pub fn protocol(t: &Texts, protocol: Protocol) -> String {
-    t.named(&format!("protocol.name.{}", protocol_key(protocol)))
+    t.t(match protocol {
+        Protocol::ZooKeeper => Key::ProtocolNameZookeeper,
+        Protocol::TwoPhaseCommit => Key::ProtocolNameTwoPhaseCommit,
+        Protocol::ThreePhaseCommit => Key::ProtocolNameThreePhaseCommit,
+        Protocol::Paxos { proposers: 2, retry: Retry::AtOnce } => Key::ProtocolNamePaxosDuel,
+        Protocol::Paxos { proposers: 2, retry: Retry::Leader } => Key::ProtocolNamePaxosLeader,
+        Protocol::Paxos { .. } => Key::ProtocolNamePaxos,
+        Protocol::PaperZab => Key::ProtocolNamePaperZab,
+        Protocol::Raft { .. } => Key::ProtocolNameRaft,
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::texts::Lang;
-    use zebu_core::typed::view::protocol::{RaftStep, Role};
+    use zebu_core::typed::view::protocol::RaftStep;
 
     /// The names are made of parts, so that only a run through all of them shows a gap.
-    #[test]
-    fn every_role_stage_fact_and_turn_has_words_in_both_languages() {
-        let mut keys: Vec<String> = Vec::new();
-        keys.extend(Role::ALL.iter().map(|r| format!("protocol.role.{}", r.name())));
-        keys.extend(Stage::ALL.iter().map(|s| stage_key(*s).to_string()));
-        keys.extend(Fact::ALL.iter().map(|f| format!("protocol.fact.{}", f.name())));
-        keys.extend(
-            StepKind::ALL
-                .iter()
-                .flat_map(|t| [format!("protocol.turn.{}", t.name()), format!("protocol.turn.{}.why", t.name())]),
-        );
-        keys.extend(
-            RaftStep::ALL
-                .iter()
-                .flat_map(|s| [format!("protocol.raft.{}", s.name()), format!("protocol.raft.{}.why", s.name())]),
-        );
-        keys.extend(PROTOCOLS.iter().map(|(name, _)| format!("protocol.name.{name}")));
-        for lang in [Lang::En, Lang::Zh] {
-            let t = Texts::load(lang);
-            let missing: Vec<&String> = keys.iter().filter(|k| !t.has(k)).collect();
-            assert!(missing.is_empty(), "{lang:?}: {missing:?}");
-        }
-    }
 
     #[test]
     fn a_step_of_raft_has_its_own_caption() {

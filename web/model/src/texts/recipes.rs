@@ -1,5 +1,6 @@
 //! Texts of recipes: their events, their states, and the faults of their clients.
 
+use crate::texts::responses;
 use crate::texts::{Key, Texts};
 use zebu_core::recipe::{Event, Kind, Loss, State};
 use zebu_core::sim::command::{ClientId, Command};
@@ -107,10 +108,9 @@ pub fn told(t: &Texts, c: ClientId, recipe: Kind, event: &Event) -> (String, Str
             t.fill(Key::RecipeEvGiven, &[("c", &c), ("collector", collector), ("sources", &list(t, sources))]),
             t.t(Key::RecipeEvGivenWhy),
         ),
-        Event::Failed { error } => (
-            t.fill(Key::RecipeEvFailed, &[("c", &c), ("recipe", &name)]),
-            t.named(&format!("response.error.{error:?}")),
-        ),
+        Event::Failed { error } => {
+            (t.fill(Key::RecipeEvFailed, &[("c", &c), ("recipe", &name)]), responses::error(t, *error))
+        }
     }
 }
 

@@ -17,7 +17,33 @@ pub fn request(t: &Texts, request: &ClientRequest) -> String {
 }
 
 pub fn error(t: &Texts, error: ZkError) -> String {
-    t.named(&format!("response.error.{error:?}"))
+    t.t(match error {
+        ZkError::RuntimeInconsistency => Key::ResponseErrorRuntimeInconsistency,
+        ZkError::ConnectionLoss => Key::ResponseErrorConnectionLoss,
+        ZkError::NoNode => Key::ResponseErrorNoNode,
+        ZkError::NodeExists => Key::ResponseErrorNodeExists,
+        ZkError::BadVersion => Key::ResponseErrorBadVersion,
+        ZkError::NotEmpty => Key::ResponseErrorNotEmpty,
+        ZkError::NoChildrenForEphemerals => Key::ResponseErrorNoChildrenForEphemerals,
+        ZkError::SessionExpired => Key::ResponseErrorSessionExpired,
+        ZkError::SessionMoved => Key::ResponseErrorSessionMoved,
+        ZkError::BadArguments => Key::ResponseErrorBadArguments,
+        ZkError::MarshallingError => Key::ResponseErrorMarshallingError,
+        ZkError::Unimplemented => Key::ResponseErrorUnimplemented,
+        ZkError::OperationTimeout => Key::ResponseErrorOperationTimeout,
+        ZkError::NewConfigNoQuorum => Key::ResponseErrorNewConfigNoQuorum,
+        ZkError::ReconfigInProgress => Key::ResponseErrorReconfigInProgress,
+        ZkError::NoAuth => Key::ResponseErrorNoAuth,
+        ZkError::InvalidAcl => Key::ResponseErrorInvalidAcl,
+        ZkError::AuthFailed => Key::ResponseErrorAuthFailed,
+        ZkError::NotReadOnly => Key::ResponseErrorNotReadOnly,
+        ZkError::EphemeralOnLocalSession => Key::ResponseErrorEphemeralOnLocalSession,
+        ZkError::NoWatcher => Key::ResponseErrorNoWatcher,
+        ZkError::ReconfigDisabled => Key::ResponseErrorReconfigDisabled,
+        ZkError::SessionClosedRequireAuth => Key::ResponseErrorSessionClosedRequireAuth,
+        ZkError::QuotaExceeded => Key::ResponseErrorQuotaExceeded,
+        ZkError::ThrottledOp => Key::ResponseErrorThrottledOp,
+    })
 }
 
 /// What a client got, without the addresses of members.

@@ -26,23 +26,14 @@ impl Cards<'_> {
         self.send.reform(move |_| Action::Route(route.to_string()))
     }
 
-    /// The title of a chapter, a path or a section.
-    pub fn title(&self, part: &str) -> String {
-        self.texts.named(&format!("course.part.{part}"))
-    }
-
-    pub fn about(&self, part: &str) -> String {
-        self.texts.named(&format!("course.part.{part}.about"))
-    }
-
     pub fn chapter(&self, number: usize, chapter: &'static Chapter) -> Html {
-        let name = chapter.main.name;
+        let name = chapter.name;
         let is_current = chapter.lessons().any(|lesson| Some(lesson) == self.current);
         html! {
             <li class="course-card" aria-current={is_current.then_some("true")}>
                 <button type="button" data-chapter={name} onclick={self.go(Route::course(Page::Chapter(chapter)))}>
                     <Thumbnail lesson={chapter.cover}/>
-                    <b>{ format!("{number}. {}", self.title(name)) }</b>
+                    <b>{ format!("{number}. {}", self.texts.t(chapter.main.title)) }</b>
                     { self.totals(&self.catalog.entries(chapter.main.lessons())) }
                 </button>
             </li>
@@ -53,7 +44,7 @@ impl Cards<'_> {
         html! {
             <li class="course-card" aria-current={is_current.then_some("true")}>
                 <button type="button" data-path={path.name} onclick={self.go(Route::course(Page::Path(path)))}>
-                    <b>{ self.title(path.name) }</b>
+                    <b>{ self.texts.t(path.title) }</b>
                     { self.totals(&self.catalog.entries(path.lessons())) }
                 </button>
             </li>
@@ -112,12 +103,12 @@ impl Cards<'_> {
     }
 
     fn status(&self, entry: &Entry) -> Html {
-        let (name, class) = match self.progress.status(entry) {
+        let (name, key, class) = match self.progress.status(entry) {
             Status::New => return html! {},
-            Status::Started => ("started", None),
-            Status::Done if entry.is_puzzle => ("solved", Some("is-done")),
-            Status::Done => ("done", Some("is-done")),
+            Status::Started => ("started", Key::CourseStatusStarted, None),
+            Status::Done if entry.is_puzzle => ("solved", Key::CourseStatusSolved, Some("is-done")),
+            Status::Done => ("done", Key::CourseStatusDone, Some("is-done")),
         };
-        html! { <span {class} data-testid={name}>{ self.texts.named(&format!("course.status.{name}")) }</span> }
+        html! { <span {class} data-testid={name}>{ self.texts.t(key) }</span> }
     }
 }

@@ -48,7 +48,7 @@ pub fn Course(Props { page, query, current, path }: &Props) -> Html {
 
     let found = (!query.trim().is_empty()).then(|| (INDEX.with(|index| index.find(query)), questions::find(query)));
     let count = found.as_ref().map(|(lessons, questions)| lessons.len() + questions.len());
-    let is_part = matches!(page, Page::Chapter(_) | Page::Path(_)) && found.is_none();
+    let title = if found.is_none() { page.title() } else { Key::CourseTitle };
     CATALOG.with(|catalog| {
         let cards = &Cards { texts, send, catalog, progress: &progress, current };
         let content = match (&found, page) {
@@ -58,7 +58,7 @@ pub fn Course(Props { page, query, current, path }: &Props) -> Html {
             (None, Page::Path(path)) => pages::path(cards, path),
         };
         html! {
-            <Frame class="course" title={if is_part { cards.title(page.name()) } else { texts.t(Key::CourseTitle) }}
+            <Frame class="course" title={texts.t(title)}
                 tools={search_bar(cards, *page, query, count)}>
                 <div class="course-page">{ content }</div>
                 { teacher_tools(cards, forget) }
@@ -102,7 +102,7 @@ fn teacher_tools(cards: &Cards<'_>, forget: Callback<MouseEvent>) -> Html {
     let onchange = move |event: Event| browser::files::read_text(&event, &open);
     html! {
         <div class="course-tools">
-            <button type="button" class="btn" data-path={BEYOND.name} onclick={cards.go(Route::course(Page::Path(&BEYOND)))}>{ cards.title(BEYOND.name) }</button>
+            <button type="button" class="btn" data-path={BEYOND.name} onclick={cards.go(Route::course(Page::Path(&BEYOND)))}>{ cards.texts.t(BEYOND.title) }</button>
             <a class="btn" href={Route::Compare.to_string()} title={texts.t(Key::CompareOpenWhy)}>{ texts.t(Key::CompareOpen) }</a>
             <button type="button" class="btn" onclick={cards.send.reform(|_| Action::Open(Some(Dialog::Exam)))}>{ texts.t(Key::ExamTitle) }</button>
             <a class="btn" href={Route::Editor.to_string()}>{ texts.t(Key::CourseWrite) }</a>

@@ -30,7 +30,7 @@ fn continue_course(cards: &Cards<'_>) -> Html {
 
 pub(super) fn chapter(cards: &Cards<'_>, chapter: &Chapter) -> Html {
     let lessons = cards.catalog.entries(chapter.lessons());
-    html! { <>{ introduction(cards, chapter.main.name, &lessons, None) }{ cards.lessons(&lessons, None) }</> }
+    html! { <>{ introduction(cards, chapter.about, &lessons, None) }{ cards.lessons(&lessons, None) }</> }
 }
 
 pub(super) fn path(cards: &Cards<'_>, path: &Path) -> Html {
@@ -38,25 +38,25 @@ pub(super) fn path(cards: &Cards<'_>, path: &Path) -> Html {
         let entries = cards.catalog.entries(section.lessons());
         html! {
             <section style={format!("--lessons:{}", entries.len())}>
-                <h3>{ format!("{number}. {}", cards.title(section.name)) }</h3>
+                <h3>{ format!("{number}. {}", cards.texts.t(section.title)) }</h3>
                 { cards.lessons(&entries, Some(path)) }
             </section>
         }
     });
     html! {
         <>
-            { introduction(cards, path.name, &cards.catalog.entries(path.lessons()), Some(path)) }
+            { introduction(cards, path.about, &cards.catalog.entries(path.lessons()), Some(path)) }
             <div class="course-sections">{ for sections }</div>
         </>
     }
 }
 
-fn introduction(cards: &Cards<'_>, part: &str, entries: &[&Entry], path: Option<&Path>) -> Html {
+fn introduction(cards: &Cards<'_>, about: Key, entries: &[&Entry], path: Option<&Path>) -> Html {
     let start = cards.start(entries, path);
     html! {
         <div class="course-introduction">
             <div>
-                <p>{ if start.is_some() { cards.about(part) } else { cards.texts.t(Key::CoursePartComplete) } }</p>
+                <p>{ cards.texts.t(if start.is_some() { about } else { Key::CoursePartComplete }) }</p>
                 { cards.totals(entries) }
             </div>
             { start.unwrap_or_else(|| continue_course(cards)) }

@@ -39,8 +39,8 @@ impl Controls {
     }
 
     /// A field below its name. The text `KEY.hint` is its placeholder.
-    pub fn field(&self, key: Key, field: Field, text: &Text) -> Html {
-        let (label, hint) = (self.texts.t(key), self.texts.named(&format!("{key}.hint")));
+    pub fn field(&self, label: Key, hint: Key, field: Field, text: &Text) -> Html {
+        let (label, hint) = (self.texts.t(label), self.texts.t(hint));
         html! { <label class="editor-field"><b>{ &label }</b>{ self.inputs(&label, &hint, field, text) }</label> }
     }
 

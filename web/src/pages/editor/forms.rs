@@ -55,8 +55,8 @@ fn start_form(controls: &Controls, draft: &Draft) -> Html {
     let onchange = controls.on(Edit::Change(Change::ToggleLanguages));
     html! {
         <div class="editor-form">
-            { controls.field(Key::EditorLessonTitle, Field::Title, &draft.title) }
-            { controls.field(Key::EditorAbout, Field::About, &draft.about) }
+            { controls.field(Key::EditorLessonTitle, Key::EditorLessonTitleHint, Field::Title, &draft.title) }
+            { controls.field(Key::EditorAbout, Key::EditorAboutHint, Field::About, &draft.about) }
             <label class="editor-row">
                 <input type="checkbox" checked={draft.is_bilingual} {onchange}/>{ controls.texts.t(Key::EditorBilingual) }
             </label>
@@ -68,7 +68,7 @@ fn start_form(controls: &Controls, draft: &Draft) -> Html {
 fn passage_form(controls: &Controls, draft: &Draft, passage: &Passage, now: u64) -> Html {
     html! {
         <div class="editor-form">
-            { controls.field(Key::EditorCaption, Field::Caption, &passage.caption) }
+            { controls.field(Key::EditorCaption, Key::EditorCaptionHint, Field::Caption, &passage.caption) }
             { view_list(controls, draft, &passage.view) }
             if let Some(question) = &passage.question { { question_form(controls, question) } }
             <div class="editor-row">
@@ -102,10 +102,10 @@ fn view_list(controls: &Controls, draft: &Draft, chosen: &str) -> Html {
 fn question_form(controls: &Controls, question: &Question) -> Html {
     html! {
         <div class="editor-question">
-            { controls.field(Key::EditorQuestion, Field::Question, &question.question) }
+            { controls.field(Key::EditorQuestion, Key::EditorQuestionHint, Field::Question, &question.question) }
             <small>{ controls.texts.t(Key::EditorChoices) }</small>
             { for question.choices.iter().enumerate().map(|(index, text)| choice(controls, question, index, text)) }
-            { controls.field(Key::EditorBecause, Field::Because, &question.because) }
+            { controls.field(Key::EditorBecause, Key::EditorBecauseHint, Field::Because, &question.because) }
             <div class="editor-row">
                 if question.choices.len() < MAX_CHOICES { { controls.change(Key::EditorAddChoice, Change::AddChoice) } }
                 { controls.change(Key::EditorDeleteQuestion, Change::DeleteQuestion) }

@@ -16,11 +16,11 @@ use zebu_lab_model::texts::protocols::{self, PROTOCOLS};
 
 /// The four ways to begin a draft.
 pub fn ways(controls: &Controls) -> Html {
-    let way = |key: Key, form: Html| {
+    let way = |key: Key, about: Key, form: Html| {
         html! {
             <section>
                 <h2>{ controls.texts.t(key) }</h2>
-                <p class="quiet">{ controls.texts.named(&format!("{key}.about")) }</p>
+                <p class="quiet">{ controls.texts.t(about) }</p>
                 { form }
             </section>
         }
@@ -29,10 +29,10 @@ pub fn ways(controls: &Controls) -> Html {
 
     html! {
         <div class="editor-ways">
-            { way(Key::EditorRecord, record(controls)) }
-            { way(Key::EditorExam, exam) }
-            { way(Key::EditorCopy, copy(controls)) }
-            { way(Key::EditorFile, open_file(controls)) }
+            { way(Key::EditorRecord, Key::EditorRecordAbout, record(controls)) }
+            { way(Key::EditorExam, Key::EditorExamAbout, exam) }
+            { way(Key::EditorCopy, Key::EditorCopyAbout, copy(controls)) }
+            { way(Key::EditorFile, Key::EditorFileAbout, open_file(controls)) }
         </div>
     }
 }

@@ -13,6 +13,7 @@ use zebu_lab_model::explore::designer::field::{
     Field, GROUPS_BY_SITE, NO_GROUPS, OBSERVER, OFF, ON, OWN_GROUPS, ServerField, VOTER, grouping,
 };
 use zebu_lab_model::explore::designer::import;
+use zebu_lab_model::texts::deployments;
 use zebu_lab_model::texts::{Key, Texts};
 use zebu_scenario_file::import::MAX_SIZE;
 
@@ -50,7 +51,7 @@ fn sources(controls: &Controls<'_>) -> Html {
     let texts = controls.texts;
     let mut parts = vec![controls.button("btn design-own", texts.t(Key::DesignerImport), ExploreMessage::OpenImport)];
     for preset in Preset::ALL {
-        let name = texts.named(&format!("deployment.preset.{}", preset.name()));
+        let name = deployments::preset(texts, *preset);
         parts.push(controls.button("btn", name, ExploreMessage::Preset(*preset)));
     }
     parts.push(controls.button("btn ghost", texts.t(Key::DesignerSiteAdd), ExploreMessage::Edit(Edit::AddSite)));
@@ -83,7 +84,11 @@ fn server_settings(controls: &Controls<'_>, index: usize) -> Vec<Html> {
         controls.setting("id", own(ServerField::Id)),
         controls.setting("host", own(ServerField::Host)),
         controls.choice("site", own(ServerField::Site), sites.collect()),
-        controls.choice("role", own(ServerField::Role), choices(texts, &[VOTER, OBSERVER])),
+        controls.choice(
+            "role",
+            own(ServerField::Role),
+            choices(texts, &[(VOTER, Key::DesignerChoiceVoter), (OBSERVER, Key::DesignerChoiceObserver)]),
+        ),
         of_voter("weight", ServerField::Weight),
         of_voter("group", ServerField::Group),
         controls.setting("sync_us", own(ServerField::Sync)),
@@ -125,8 +130,10 @@ fn more_settings(controls: &Controls<'_>) -> Html {
     for server in deployment.servers.iter().filter(|server| !server.observer) {
         leaders.push((server.id.to_string(), texts.fill(Key::DesignerServer, &[("id", &server.id)])));
     }
-    let mut groups = vec![NO_GROUPS, GROUPS_BY_SITE];
-    groups.extend((grouping(deployment) == OWN_GROUPS).then_some(OWN_GROUPS));
+    let mut groups = vec![(NO_GROUPS, Key::DesignerChoiceNone), (GROUPS_BY_SITE, Key::DesignerChoiceBySite)];
+    if grouping(deployment) == OWN_GROUPS {
+        groups.push((OWN_GROUPS, Key::DesignerChoiceOwn));
+    }
 
     let members = vec![
         controls.choice("leader", Field::Leader, leaders),
@@ -141,7 +148,11 @@ fn more_settings(controls: &Controls<'_>) -> Html {
     let data = vec![
         controls.setting("data_mb", Field::DataSize),
         controls.setting("bandwidth_mbit", Field::Bandwidth),
-        controls.choice("read_only", Field::ReadOnly, choices(texts, &[OFF, ON])),
+        controls.choice(
+            "read_only",
+            Field::ReadOnly,
+            choices(texts, &[(OFF, Key::DesignerChoiceOff), (ON, Key::DesignerChoiceOn)]),
+        ),
     ];
     block("design-settings", [members, times, data].map(|fields| block("design-fields", fields)).into())
 }
@@ -154,8 +165,8 @@ fn own_round_trips(texts: &Texts, deployment: &Deployment) -> Option<Html> {
     Some(words("", texts.fill(Key::DesignerOwnRoundTrips, &[("low", &low), ("high", &high)])))
 }
 
-fn choices(texts: &Texts, values: &[&str]) -> Vec<(String, String)> {
-    values.iter().map(|&value| (value.into(), texts.named(&format!("designer.choice.{value}")))).collect()
+fn choices(texts: &Texts, values: &[(&str, Key)]) -> Vec<(String, String)> {
+    values.iter().map(|&(value, key)| (value.into(), texts.t(key))).collect()
 }
 
 /// The dialog that takes a text or files.

@@ -152,8 +152,12 @@ impl View {
             let (choice, options) = (value_at(&event), &mut memory.jobs.options);
             (options.maintenance, options.pairs) = (choice == "maintenance", choice == "pairs");
         });
-        let choices = ["single", "maintenance", "pairs"]
-            .map(|name| (name.into(), self.texts.named(&format!("report.option.{name}"))));
+        let choices = [
+            ("single", Key::ReportOptionSingle),
+            ("maintenance", Key::ReportOptionMaintenance),
+            ("pairs", Key::ReportOptionPairs),
+        ]
+        .map(|(name, key)| (name.into(), self.texts.t(key)));
         let choice = if chosen.pairs {
             "pairs"
         } else if chosen.maintenance {

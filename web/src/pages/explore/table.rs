@@ -71,11 +71,11 @@ impl Table<'_> {
             html! { <th colspan={COLUMNS.to_string()} data-side={side.to_string()}>{ name }</th> }
         });
         let columns = self.each_side(&|side, _| {
-            let heading = |column: &'static str| {
-                let text = self.texts.named(&format!("report.column.{column}"));
+            let heading = |(column, text): (&'static str, String)| {
                 html! { <th scope="col" data-side={side.to_string()} data-column={column}>{ text }</th> }
             };
-            ["writes"].into_iter().chain(MEASURES.map(|measure| measure.name())).map(heading).collect()
+            let measures = MEASURES.map(|measure| (measure.name(), wording::column(self.texts, measure)));
+            [("writes", self.texts.t(Key::ReportColumnWrites))].into_iter().chain(measures).map(heading).collect()
         });
         html! { <thead><tr class="report-names"><td/>{ names }</tr><tr><td/>{ columns }</tr></thead> }
     }

@@ -31,7 +31,11 @@ fn present(t: &Texts, all: &Applications) -> Vec<Html> {
     let below = all.below.as_ref().map(|path| gap(t.fill(Key::AppsBelow, &[("path", path)])));
     below
         .into_iter()
-        .chain([section(t, "locks", locks), section(t, "clients", clients), section(t, "paths", paths)])
+        .chain([
+            section(t, "locks", Key::AppsLocks, locks),
+            section(t, "clients", Key::AppsClients, clients),
+            section(t, "paths", Key::AppsPaths, paths),
+        ])
         .collect()
 }
 
@@ -49,7 +53,7 @@ fn past(t: &Texts, mirror: &Mirror) -> Vec<Html> {
         Some(server) => queues(t, &named_locks(&server.tree)),
         None => vec![gap(t.t(Key::AppsLocksNotKept))],
     };
-    vec![section(t, "locks", locks), gap(t.t(Key::AppsOnlyNow))]
+    vec![section(t, "locks", Key::AppsLocks, locks), gap(t.t(Key::AppsOnlyNow))]
 }
 
 fn named_locks(tree: &Tree) -> Locks {
@@ -60,8 +64,8 @@ fn named_locks(tree: &Tree) -> Locks {
     all
 }
 
-fn section(t: &Texts, name: &'static str, parts: Vec<Html>) -> Html {
-    html! { <section data-part={name}><h2>{ t.named(&format!("apps.{name}")) }</h2>{ parts }</section> }
+fn section(t: &Texts, name: &'static str, title: Key, parts: Vec<Html>) -> Html {
+    html! { <section data-part={name}><h2>{ t.t(title) }</h2>{ parts }</section> }
 }
 
 fn path_button(path: &str) -> Html {
@@ -120,12 +124,12 @@ fn bars<T>(t: &Texts, all: &Gathered<Rate<T>>, is_counting: bool, partly: Key, n
 }
 
 fn bar(t: &Texts, name: Html, rates: [f64; 3], highest: f64) -> Html {
-    let kinds = || ["reads", "writes", "packets"].into_iter().zip(rates).filter(|(_, rate)| *rate > 0.0);
+    let names = [("reads", Key::AppsReads), ("writes", Key::AppsWrites), ("packets", Key::AppsPackets)];
+    let kinds = || names.into_iter().zip(rates).filter(|(_, rate)| *rate > 0.0);
     let number = |rate: f64| if rate < 10.0 { format!("{rate:.1}") } else { format!("{rate:.0}") };
-    let words: Vec<String> =
-        kinds().map(|(kind, rate)| t.fill_named(&format!("apps.{kind}"), &[("n", &number(rate))])).collect();
-    let pieces =
-        kinds().map(|(class, rate)| html! { <i {class} style={format!("width:{:.1}%", rate / highest * 100.0)}></i> });
+    let words: Vec<String> = kinds().map(|((_, key), rate)| t.fill(key, &[("n", &number(rate))])).collect();
+    let pieces = kinds()
+        .map(|((class, _), rate)| html! { <i {class} style={format!("width:{:.1}%", rate / highest * 100.0)}></i> });
 
     html! { <li>{ name }<span class="busy-rate">{ words.join(" · ") }</span><div class="busy-bar">{ pieces.collect::<Html>() }</div></li> }
 }

@@ -34,9 +34,9 @@ impl Bar<'_> {
         }
     }
 
-    fn button(&self, class: &'static str, key: Key, action: LiveAction) -> Html {
+    fn button(&self, class: &'static str, (label, title): (Key, Key), action: LiveAction) -> Html {
         let t = &self.state.texts;
-        html! { <Button {class} label={t.t(key)} title={t.named(&format!("{key}.title"))} action={Action::Live(action)}/> }
+        html! { <Button {class} label={t.t(label)} title={t.t(title)} action={Action::Live(action)}/> }
     }
 
     /// The bar above the stage. Without steps, it explains how to get some.
@@ -55,7 +55,9 @@ impl Bar<'_> {
             vec![line("live-state", t.t(Key::LiveSimulated)), line("live-about", t.t(Key::LiveSimulatedAbout))];
         let label = t.fill(Key::AssumedCount, &[("n", &what_if.assumptions.len())]);
         parts.push(html! { <Button class="ghost" {label} action={Action::Show(Panel::Checks)}/> });
-        parts.extend(what_if.before.as_ref().map(|_| self.button("", Key::LiveReturn, LiveAction::Open)));
+        parts.extend(
+            what_if.before.as_ref().map(|_| self.button("", (Key::LiveReturn, Key::LiveReturnTitle), LiveAction::Open)),
+        );
         if what_if.assumptions.contains(&Assumption::WrongQuorum) {
             parts.push(line("live-warning", t.t(Key::AssumedWrongQuorum)));
         }
@@ -150,11 +152,11 @@ impl Bar<'_> {
     fn buttons(&self, live: &Live, has_stream: bool) -> Vec<Html> {
         let is_behind = !live.follows && !live.is_complete();
         let buttons = [
-            (is_behind, "primary", Key::LiveFollow, LiveAction::Follow),
-            (!is_behind && has_stream, "", Key::LiveReplay, LiveAction::Replay),
-            (live.is_opened_file, "", Key::LiveClose, LiveAction::Open),
-            (has_stream, "", Key::LiveWhatif, LiveAction::WhatIf),
-            (true, "", Key::LiveExplore, LiveAction::Explore),
+            (is_behind, "primary", (Key::LiveFollow, Key::LiveFollowTitle), LiveAction::Follow),
+            (!is_behind && has_stream, "", (Key::LiveReplay, Key::LiveReplayTitle), LiveAction::Replay),
+            (live.is_opened_file, "", (Key::LiveClose, Key::LiveCloseTitle), LiveAction::Open),
+            (has_stream, "", (Key::LiveWhatif, Key::LiveWhatifTitle), LiveAction::WhatIf),
+            (true, "", (Key::LiveExplore, Key::LiveExploreTitle), LiveAction::Explore),
         ];
         let offered = buttons.into_iter().filter(|(is_offered, ..)| *is_offered);
         let offered = offered.map(|(_, class, key, action)| self.button(class, key, action));

@@ -9,6 +9,7 @@ use zebu_lab_model::live::wording as live;
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::Live;
 use zebu_lab_model::texts::{Key, Texts};
+use zebu_live::health::Answer;
 
 pub fn view(state: &State, send: &Dispatch) -> Html {
     let (t, Some(mirror)) = (&state.texts, state.playback.mirror()) else { return Html::default() };
@@ -81,8 +82,16 @@ fn card(t: &Texts, card: Card, has_controls: bool, send: &Dispatch) -> Html {
             <dl>{ for card.figures.map(figure) }</dl>
             { for card.remarks.into_iter().map(|words| html! { <p class="health-remark">{ words }</p> }) }
             if let Some(answer) = card.can_stop {
-                <p class="health-stop" data-answer={answer.name()}>{ t.named(&format!("health.stop.{}", answer.name())) }</p>
+                <p class="health-stop" data-answer={answer.name()}>{ t.t(stop_key(answer)) }</p>
             }
         </li>
+    }
+}
+
+fn stop_key(answer: Answer) -> Key {
+    match answer {
+        Answer::Yes => Key::HealthStopYes,
+        Answer::No => Key::HealthStopNo,
+        Answer::Unknown => Key::HealthStopUnknown,
     }
 }

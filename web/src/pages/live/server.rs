@@ -21,14 +21,19 @@ fn can_stop(state: &State, mirror: &Mirror, id: ServerId) -> Html {
 
     // Another server may have failed since the moment of the picture.
     let verdict = state.health().and_then(|health| health.server(id)).map(|server| &server.verdict);
-    let answer = verdict.map_or(Answer::Unknown, StopVerdict::answer).name();
+    let answer = verdict.map_or(Answer::Unknown, StopVerdict::answer);
+    let key = match answer {
+        Answer::Yes => Key::StopYes,
+        Answer::No => Key::StopNo,
+        Answer::Unknown => Key::StopUnknown,
+    };
     let reasons = match verdict {
         Some(verdict) => health::verdict(t, verdict),
         None => vec![t.t(if is_now { Key::HealthChecking } else { Key::StopNotNow })],
     };
     html! {
-        <p class="can-stop" data-testid="can-stop" data-answer={answer}>
-            { t.t(Key::StopQuestion) }{ " " }<b>{ t.named(&format!("stop.{answer}")) }</b>
+        <p class="can-stop" data-testid="can-stop" data-answer={answer.name()}>
+            { t.t(Key::StopQuestion) }{ " " }<b>{ t.t(key) }</b>
             { for reasons.into_iter().map(|reason| html! { <>{ " " }<span>{ reason }</span></> }) }
         </p>
     }
@@ -41,9 +46,7 @@ pub fn overview(state: &State, mirror: &Mirror, server: &ServerView) -> Html {
         Presence::Streamed => (t.t(Key::LiveSourceStream), None),
         Presence::Sampled => (t.t(Key::LiveSourceSamples), Some(t.t(Key::LiveSourceSamplesHelp))),
         Presence::Down => (t.t(Key::LiveSourceDown), None),
-        Presence::Unknown(why) => {
-            (t.t(live::unread_key(why)), Some(t.named(&format!("{}.help", live::unread_key(why)))))
-        }
+        Presence::Unknown(why) => (t.t(live::unread_key(why)), Some(t.t(live::unread_help_key(why)))),
     };
 
     let (is_unknown, has_details) =

@@ -31,10 +31,8 @@ pub(super) fn Value(Props { details }: &Props) -> Html {
         let onclick = move |_| choice.set((Some(form), page));
         html! { <button type="button" class="btn ghost" aria-pressed={is_pressed.map(|is| is.to_string())} {onclick}>{ label }</button> }
     };
-    let mut buttons: Vec<Html> = forms
-        .iter()
-        .map(|one| button(t.named(&format!("value.{}", one.name())), Some(*one == form), (*one, 0)))
-        .collect();
+    let mut buttons: Vec<Html> =
+        forms.iter().map(|one| button(t.t(one.title()), Some(*one == form), (*one, 0))).collect();
     if pages > 1 {
         buttons.push(button(t.t(Key::ValuePrevious), None, (form, (page + pages - 1) % pages)));
         buttons.push(html! { <span>{ format!("{} / {pages}", page + 1) }</span> });

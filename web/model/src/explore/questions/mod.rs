@@ -4,6 +4,7 @@
 
 use crate::lessons::search::Index;
 use crate::route::Route;
+use crate::texts::Key;
 use crate::texts::{Lang, Texts};
 use zebu_core::explore::ExperimentSpec;
 use zebu_core::id::ServerId;
@@ -13,10 +14,14 @@ use zebu_core::sim::timed_fault::{FailureSpec, FaultSpec};
 #[cfg(test)]
 mod tests;
 
-/// A question. Its text is `questions.NAME`, and the search also reads `questions.NAME.words`.
+/// A question.
 pub struct Question {
     pub name: &'static str,
-    /// The question opens the first. The others are variants, with the texts `questions.NAME.2` and so on.
+    /// The question itself, and then its variants.
+    pub titles: &'static [Key],
+    /// Further words by which the search finds it.
+    search_words: Key,
+    /// What each title opens.
     pub setups: fn() -> Vec<Setup>,
 }
 
@@ -28,23 +33,90 @@ pub enum Setup {
 }
 
 pub static QUESTIONS: [Question; 14] = [
-    Question { name: "three-or-five", setups: three_or_five },
-    Question { name: "placement", setups: placement },
-    Question { name: "one-way", setups: one_way },
-    Question { name: "slow-sync", setups: slow_sync },
-    Question { name: "paused-holder", setups: || vec![Setup::Lesson("paused-lock-holder")] },
-    Question { name: "timeouts", setups: timeouts },
-    Question { name: "restart", setups: || vec![rolling_restart([1, 2, 3]), rolling_restart([3, 2, 1])] },
-    Question { name: "weights", setups: || vec![weights(), four_of_nine(true), four_of_nine(false)] },
-    Question { name: "lost-write", setups: || vec![Setup::Lesson("zookeeper-4643"), Setup::Lesson("zookeeper-4646")] },
-    Question { name: "damaged-data", setups: || vec![Setup::Lesson("stop-with-damaged-logs")] },
+    Question {
+        name: "three-or-five",
+        titles: &[Key::QuestionsThreeOrFive],
+        search_words: Key::QuestionsThreeOrFiveWords,
+        setups: three_or_five,
+    },
+    Question {
+        name: "placement",
+        titles: &[Key::QuestionsPlacement],
+        search_words: Key::QuestionsPlacementWords,
+        setups: placement,
+    },
+    Question {
+        name: "one-way",
+        titles: &[Key::QuestionsOneWay, Key::QuestionsOneWay2],
+        search_words: Key::QuestionsOneWayWords,
+        setups: one_way,
+    },
+    Question {
+        name: "slow-sync",
+        titles: &[Key::QuestionsSlowSync, Key::QuestionsSlowSync2, Key::QuestionsSlowSync3],
+        search_words: Key::QuestionsSlowSyncWords,
+        setups: slow_sync,
+    },
+    Question {
+        name: "paused-holder",
+        titles: &[Key::QuestionsPausedHolder],
+        search_words: Key::QuestionsPausedHolderWords,
+        setups: || vec![Setup::Lesson("paused-lock-holder")],
+    },
+    Question {
+        name: "timeouts",
+        titles: &[Key::QuestionsTimeouts],
+        search_words: Key::QuestionsTimeoutsWords,
+        setups: timeouts,
+    },
+    Question {
+        name: "restart",
+        titles: &[Key::QuestionsRestart, Key::QuestionsRestart2],
+        search_words: Key::QuestionsRestartWords,
+        setups: || vec![rolling_restart([1, 2, 3]), rolling_restart([3, 2, 1])],
+    },
+    Question {
+        name: "weights",
+        titles: &[Key::QuestionsWeights, Key::QuestionsWeights2, Key::QuestionsWeights3],
+        search_words: Key::QuestionsWeightsWords,
+        setups: || vec![weights(), four_of_nine(true), four_of_nine(false)],
+    },
+    Question {
+        name: "lost-write",
+        titles: &[Key::QuestionsLostWrite, Key::QuestionsLostWrite2],
+        search_words: Key::QuestionsLostWriteWords,
+        setups: || vec![Setup::Lesson("zookeeper-4643"), Setup::Lesson("zookeeper-4646")],
+    },
+    Question {
+        name: "damaged-data",
+        titles: &[Key::QuestionsDamagedData],
+        search_words: Key::QuestionsDamagedDataWords,
+        setups: || vec![Setup::Lesson("stop-with-damaged-logs")],
+    },
     Question {
         name: "full-disks",
+        titles: &[Key::QuestionsFullDisks],
+        search_words: Key::QuestionsFullDisksWords,
         setups: || vec![run(Preset::OneSite.deployment(), [1, 2].map(server).map(FailureSpec::FullDisk).into())],
     },
-    Question { name: "much-data", setups: much_data },
-    Question { name: "read-only", setups: read_only },
-    Question { name: "reconnects", setups: reconnects },
+    Question {
+        name: "much-data",
+        titles: &[Key::QuestionsMuchData],
+        search_words: Key::QuestionsMuchDataWords,
+        setups: much_data,
+    },
+    Question {
+        name: "read-only",
+        titles: &[Key::QuestionsReadOnly],
+        search_words: Key::QuestionsReadOnlyWords,
+        setups: read_only,
+    },
+    Question {
+        name: "reconnects",
+        titles: &[Key::QuestionsReconnects],
+        search_words: Key::QuestionsReconnectsWords,
+        setups: reconnects,
+    },
 ];
 
 /// The charts first show this much of a healthy ensemble.
@@ -75,9 +147,9 @@ pub fn find(query: &str) -> Vec<&'static Question> {
 
 fn index() -> Index {
     let (english, chinese) = (Texts::load(Lang::En), Texts::load(Lang::Zh));
-    let both = |key: String| format!("{} {} ", english.named(&key), chinese.named(&key));
-    let text = |name| both(format!("questions.{name}")) + &both(format!("questions.{name}.words"));
-    Index::of_titles(QUESTIONS.iter().map(|question| (question.name, text(question.name))))
+    let both = |key| format!("{} {} ", english.t(key), chinese.t(key));
+    let text = |question: &Question| both(question.titles[0]) + &both(question.search_words);
+    Index::of_titles(QUESTIONS.iter().map(|question| (question.name, text(question))))
 }
 
 fn three_or_five() -> Vec<Setup> {

@@ -126,14 +126,14 @@ fn much_data_takes_longer_than_init_limit_and_arrives() {
 #[test]
 fn every_link_has_a_text_and_a_target_and_is_in_the_documentation() {
     let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/explore.md")).unwrap();
-    let texts = Texts::load(Lang::En);
+
     let addresses = QUESTIONS.iter().map(|question| (question.setups)()[0].address());
     let missing: Vec<String> = addresses.filter(|address| !page.contains(address)).collect();
     assert!(missing.is_empty(), "docs/explore.md needs these links:\n{}", missing.join("\n"));
 
-    for Question { name, setups } in &QUESTIONS {
-        for (setup, number) in setups().into_iter().zip(1..) {
-            assert!(number == 1 || texts.has(&format!("questions.{name}.{number}")), "{name}");
+    for Question { name, titles, setups, .. } in &QUESTIONS {
+        assert_eq!(titles.len(), setups().len(), "{name}");
+        for setup in setups() {
             if let Setup::Lesson(lesson) = setup {
                 assert!(crate::lessons::scenarios::lesson(lesson).is_some(), "{lesson}");
             }

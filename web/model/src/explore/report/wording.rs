@@ -1,9 +1,11 @@
 //! The sentences of a report.
 
+use crate::texts::invariants;
 use crate::texts::{Key, Texts, deployments, failures};
 use zebu_core::explore::{
     Apache, Conclusion, ExperimentError, ExploreError, Finding, Line, Mention, RestartOrder, Situation, Stop,
 };
+use zebu_core::explore::{Article, Difference, Measure, Role, Scope};
 use zebu_core::sim::check::Rule;
 
 /// What fails in a line.
@@ -42,7 +44,16 @@ fn mention(texts: &Texts, mention: &Mention) -> String {
         Mention::Named(location) => return failures::location(texts, location),
         _ => return mention.to_string(),
     };
-    let who = texts.named(&format!("report.who.{}.{}", any.role.name(), any.article.name()));
+    let who = texts.t(match (any.role, any.article) {
+        (Role::Leader, _) => Key::ReportWhoLeaderFirst,
+        (Role::Follower, Article::First) => Key::ReportWhoFollowerFirst,
+        (Role::Follower, Article::Another) => Key::ReportWhoFollowerAnother,
+        (Role::Follower, Article::Same) => Key::ReportWhoFollowerSame,
+        (Role::Observer, Article::First) => Key::ReportWhoObserverFirst,
+        (Role::Observer, Article::Another) => Key::ReportWhoObserverAnother,
+        (Role::Observer, Article::Same) => Key::ReportWhoObserverSame,
+        _ => return mention.to_string(),
+    });
     let ids = Vec::from_iter(any.ids.iter().map(ToString::to_string)).join(&texts.t(Key::ReportOr));
     match &any.site {
         Some(site) => texts.fill(Key::ReportWhoInSite, &[("who", &who), ("name", site)]),
@@ -52,11 +63,37 @@ fn mention(texts: &Texts, mention: &Mention) -> String {
 }
 
 pub fn apache(texts: &Texts, apache: Apache) -> String {
-    let named = |name| texts.named(&format!("report.apache.{name}"));
     match apache {
-        Apache::Differs(how) => texts.fill(Key::ReportApacheDiffers, &[("how", &named(how.name()))]),
-        other => named(other.name()),
+        Apache::Same => texts.t(Key::ReportApacheSame),
+        Apache::Differs(how) => texts.fill(Key::ReportApacheDiffers, &[("how", &difference(texts, how))]),
+        _ => texts.t(Key::ReportApacheNotCompared),
     }
+}
+
+fn difference(texts: &Texts, how: Difference) -> String {
+    texts.t(match how {
+        Difference::LateElection => Key::ReportApacheLateElection,
+        Difference::PausedLeader => Key::ReportApachePausedLeader,
+        Difference::SlowLeader => Key::ReportApacheSlowLeader,
+        Difference::FullLeader => Key::ReportApacheFullLeader,
+        Difference::DeafLeader => Key::ReportApacheDeafLeader,
+        Difference::CutLink => Key::ReportApacheCutLink,
+        Difference::ReadOnly => Key::ReportApacheReadOnly,
+        _ => return how.name().into(),
+    })
+}
+
+/// The heading of a column of the table.
+pub fn column(texts: &Texts, measure: Measure) -> String {
+    texts.t(match measure {
+        Measure::Outage => Key::ReportColumnOutageUs,
+        Measure::WriteWait => Key::ReportColumnWriteWaitUs,
+        Measure::Disconnected => Key::ReportColumnDisconnected,
+        Measure::SessionsLost => Key::ReportColumnSessionsLost,
+        Measure::LocksLost => Key::ReportColumnLocksLost,
+        Measure::Latency => Key::ReportColumnLatencyUs,
+        _ => return measure.name().into(),
+    })
 }
 
 pub fn finding(texts: &Texts, finding: &Finding<'_>) -> String {
@@ -69,10 +106,16 @@ pub fn finding(texts: &Texts, finding: &Finding<'_>) -> String {
             texts.fill(Key::ReportStopsMaintenance, &[("n", stopped), ("all", tried)])
         }
         Finding::Survival(survival) => conclusion(texts, survival),
-        Finding::Worst { measure, line: cause, value } => texts.fill_named(
-            &format!("report.worst.{}", measure.name()),
-            &[("case", &line(texts, cause)), ("n", value), ("time", &texts.duration(*value))],
-        ),
+        Finding::Worst { measure, line: cause, value } => {
+            let key = match measure {
+                Measure::Outage => Key::ReportWorstOutageUs,
+                Measure::WriteWait => Key::ReportWorstWriteWaitUs,
+                Measure::SessionsLost => Key::ReportWorstSessionsLost,
+                Measure::LocksLost => Key::ReportWorstLocksLost,
+                _ => return finding.to_string(),
+            };
+            texts.fill(key, &[("case", &line(texts, cause)), ("n", value), ("time", &texts.duration(*value))])
+        }
         Finding::CatchUp { us, init_limit_us } => {
             let key = if us <= init_limit_us { Key::ReportCatchUpWithin } else { Key::ReportCatchUpLater };
             texts.fill(key, &[("time", &texts.duration(*us)), ("limit", &texts.duration(*init_limit_us))])
@@ -82,25 +125,44 @@ pub fn finding(texts: &Texts, finding: &Finding<'_>) -> String {
 }
 
 pub fn stop(texts: &Texts, stop: Stop) -> String {
-    texts.named(&format!("report.stop.{}", stop.name()))
+    texts.t(match stop {
+        Stop::NoQuorum => Key::ReportStopNoQuorum,
+        Stop::NoLeader => Key::ReportStopNoLeader,
+        Stop::TooSlow => Key::ReportStopTooSlow,
+        Stop::NoClients => Key::ReportStopNoClients,
+    })
 }
 
 pub fn rule(texts: &Texts, rule: Rule) -> String {
-    texts.named(&format!("check.{}", rule.name()))
+    invariants::title(texts, rule.name())
 }
 
 fn conclusion(texts: &Texts, conclusion: &Conclusion) -> String {
     match conclusion {
         Conclusion::FailsWithoutFault(why) => texts.fill(Key::ReportFailsByItself, &[("why", &stop(texts, *why))]),
         Conclusion::UnstableWithoutFault => texts.t(Key::ReportUnstable),
-        Conclusion::Survives(scope) => texts.named(&format!("report.survives.{}", scope.name())),
+        Conclusion::Survives(scope) => texts.t(match scope {
+            Scope::Server => Key::ReportSurvivesServer,
+            Scope::Site => Key::ReportSurvivesSite,
+            Scope::Link => Key::ReportSurvivesLink,
+            Scope::Pair => Key::ReportSurvivesPair,
+            Scope::Healthy | Scope::Restart | Scope::Given => return conclusion.to_string(),
+        }),
         Conclusion::SurvivesTwoServers => texts.t(Key::ReportSurvivesTwoServers),
         Conclusion::NeedsEachOf(locations) => {
             let names: Vec<String> = locations.iter().map(|location| failures::location(texts, location)).collect();
             texts.fill(Key::ReportNeeds, &[("list", &names.join(&texts.t(Key::ReportOr)))])
         }
         Conclusion::StopsIn { scope, stopped, tried } => {
-            texts.fill_named(&format!("report.stops.{}", scope.name()), &[("n", stopped), ("all", tried)])
+            let key = match scope {
+                Scope::Server => Key::ReportStopsServer,
+                Scope::Site => Key::ReportStopsSite,
+                Scope::Link => Key::ReportStopsLink,
+                Scope::Restart => Key::ReportStopsRestart,
+                Scope::Pair => Key::ReportStopsPair,
+                Scope::Healthy | Scope::Given => return conclusion.to_string(),
+            };
+            texts.fill(key, &[("n", stopped), ("all", tried)])
         }
         Conclusion::SingleSite => texts.t(Key::ReportSingleSite),
         // A report has findings in their place.
@@ -115,7 +177,14 @@ pub fn refusal(texts: &Texts, error: &ExploreError) -> String {
         ExploreError::Experiment(ExperimentError::Deployment(error)) => deployments::refusal(texts, error),
         ExploreError::Experiment(ExperimentError::Fault(error)) => failures::refusal(texts, error),
         ExploreError::OutOfRange { option, allowed } => {
-            let option = texts.named(&format!("report.option.{option}"));
+            let option = texts.t(match *option {
+                "pause_ms" => Key::ReportOptionPauseMs,
+                "slow_disk_ms" => Key::ReportOptionSlowDiskMs,
+                "slow_network_ms" => Key::ReportOptionSlowNetworkMs,
+                "loss_percent" => Key::ReportOptionLossPercent,
+                "seeds" => Key::ReportOptionSeeds,
+                _ => return error.to_string(),
+            });
             texts
                 .fill(Key::ReportRefusedRange, &[("option", &option), ("from", allowed.start()), ("to", allowed.end())])
         }

@@ -106,7 +106,7 @@ impl Member<'_> {
         match (self.server.protocol.as_ref().map(|own| own.role), self.server.state) {
             (None | Some(Role::Leader | Role::Follower | Role::Looking), DisplayState::Down) => String::new(),
             (Some(Role::Leader), _) | (None, DisplayState::Leading) => scene.texts.t(Key::RosterLeader),
-            (Some(role), _) => scene.texts.named(&format!("protocol.role.{}", role.name())),
+            (Some(role), _) => scene.texts.t(crate::texts::protocols::role_key(role)),
             (None, DisplayState::Following) => scene.texts.t(Key::ProtocolRoleFollower),
             (None, DisplayState::Looking) => scene.texts.t(Key::ProtocolRoleLooking),
             (None, DisplayState::Observing) => scene.texts.t(Key::RosterObserver),

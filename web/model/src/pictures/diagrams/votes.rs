@@ -40,11 +40,10 @@ pub fn draw(scene: &Scene<'_>) -> Group {
     let mut root = sheet::root(View::Votes);
     let small = sheet.small;
     roster::strip(&mut sheet, &mut root, &|server, width| {
-        let Some((class, key, candidate)) = election.part_of(scene, server, board.as_ref()) else {
+        let Some((class, keys, candidate)) = election.part_of(scene, server, board.as_ref()) else {
             return ("", String::new());
         };
-        let [long, short] =
-            ["", ".short"].map(|form| scene.texts.fill_named(&format!("{key}{form}"), &[("id", &candidate)]));
+        let [long, short] = keys.map(|key| scene.texts.fill(key, &[("id", &candidate)]));
         (class, if text::width(&long, small) <= width { long } else { short })
     });
 
@@ -109,20 +108,26 @@ impl Election {
         scene: &Scene<'_>,
         server: &ServerView,
         board: Option<&Board>,
-    ) -> Option<(&'static str, Key, ServerId)> {
+    ) -> Option<(&'static str, [Key; 2], ServerId)> {
         let candidate = server.vote.map(|vote| vote.leader).filter(|id| *id != ServerId::NONE)?;
         let is_void = board.is_some_and(|board| board.ballots.iter().any(|row| row.voter == server.id && row.void));
         let supports = self.supporters.contains(&server.id) && candidate == self.best.leader;
-        let (class, key) = match server.state {
+        let (class, keys) = match server.state {
             DisplayState::Looking if !is_voter(server) => return None,
-            _ if is_void => ("alarm-text", Key::VotesVoid),
-            DisplayState::Looking => (if supports { "good-text" } else { "bold-text" }, Key::VotesVotesFor),
-            _ if supports => ("good-text", Key::VotesVotedFor),
-            DisplayState::Following if has_joined_later(scene, server.id) => ("bold-text", Key::VotesJoined),
-            DisplayState::Following | DisplayState::Observing => ("bold-text", Key::VotesFollows),
+            _ if is_void => ("alarm-text", [Key::VotesVoid, Key::VotesVoidShort]),
+            DisplayState::Looking => {
+                (if supports { "good-text" } else { "bold-text" }, [Key::VotesVotesFor, Key::VotesVotesForShort])
+            }
+            _ if supports => ("good-text", [Key::VotesVotedFor, Key::VotesVotedForShort]),
+            DisplayState::Following if has_joined_later(scene, server.id) => {
+                ("bold-text", [Key::VotesJoined, Key::VotesJoinedShort])
+            }
+            DisplayState::Following | DisplayState::Observing => {
+                ("bold-text", [Key::VotesFollows, Key::VotesFollowsShort])
+            }
             DisplayState::Leading | DisplayState::Down => return None,
         };
-        Some((class, key, candidate))
+        Some((class, keys, candidate))
     }
 
     /// The two votes side by side, with a line for each field.

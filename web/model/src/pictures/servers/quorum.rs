@@ -17,8 +17,7 @@ use zebu_core::typed::view::protocol::StepKind;
 use zebu_core::typed::view::{ConfigView, DisplayState, MembersView, ServerView};
 
 struct Tally {
-    /// Its text is `quorum.KIND`, or `quorum.KIND.short`.
-    kind: &'static str,
+    kind: Counted,
     /// The candidate or the write.
     about: String,
     names: Vec<String>,
@@ -26,13 +25,50 @@ struct Tally {
     slots: usize,
 }
 
+/// What a tally counts, and how that stands.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Counted {
+    Acks,
+    Committed,
+    HeldBack,
+    Votes,
+    EnoughVotes,
+    Elected,
+    Replies,
+    OldVoters,
+    NewVoters,
+    EnoughReplies,
+    Established,
+    CommittedEarly,
+}
+
+impl Counted {
+    /// Its long and its short text.
+    fn keys(self) -> [Key; 2] {
+        match self {
+            Counted::Acks => [Key::QuorumAcks, Key::QuorumAcksShort],
+            Counted::Committed => [Key::QuorumCommitted, Key::QuorumCommittedShort],
+            Counted::HeldBack => [Key::QuorumHeldBack, Key::QuorumHeldBackShort],
+            Counted::Votes => [Key::QuorumVotes, Key::QuorumVotesShort],
+            Counted::EnoughVotes => [Key::QuorumEnoughVotes, Key::QuorumEnoughVotesShort],
+            Counted::Elected => [Key::QuorumElected, Key::QuorumElectedShort],
+            Counted::Replies => [Key::QuorumReplies, Key::QuorumRepliesShort],
+            Counted::OldVoters => [Key::QuorumOldVoters, Key::QuorumOldVotersShort],
+            Counted::NewVoters => [Key::QuorumNewVoters, Key::QuorumNewVotersShort],
+            Counted::EnoughReplies => [Key::QuorumEnoughReplies, Key::QuorumEnoughRepliesShort],
+            Counted::Established => [Key::QuorumEstablished, Key::QuorumEstablishedShort],
+            Counted::CommittedEarly => [Key::QuorumCommittedEarly, Key::QuorumCommittedEarlyShort],
+        }
+    }
+}
+
 impl Tally {
-    fn new(kind: &'static str, about: String, by: &[ServerId], counter: &ServerView, island: &Island<'_>) -> Tally {
+    fn new(kind: Counted, about: String, by: &[ServerId], counter: &ServerView, island: &Island<'_>) -> Tally {
         let names = by.iter().filter(|id| island.voters.contains(id)).map(ToString::to_string).collect();
         Tally { kind, about, names, need: counter.quorum, slots: island.voters.len().max(counter.quorum) }
     }
 
-    fn among(kind: &'static str, by: &[ServerId], config: &ConfigView) -> Tally {
+    fn among(kind: Counted, by: &[ServerId], config: &ConfigView) -> Tally {
         let names = by.iter().filter(|id| config.voters.contains(id)).map(ToString::to_string).collect();
         Tally { kind, about: String::new(), names, need: config.quorum, slots: config.voters.len() }
     }
@@ -59,10 +95,10 @@ impl Canvas<'_> {
     /// The meter with its words. A narrow island has room for only one of them.
     fn tally(&mut self, index: usize, tally: &Tally, area: Area) -> Group {
         let (size, about) = (self.small_type(), text::fit(&tally.about, 1.0, 8.0));
-        let [long, short] = ["", ".short"].map(|form| {
+        let [long, short] = tally.kind.keys().map(|key| {
             let values: [(&str, &dyn std::fmt::Display); 3] =
                 [("have", &tally.names.len()), ("need", &tally.need), ("about", &about)];
-            self.scene.texts.fill_named(&format!("quorum.{}{form}", tally.kind), &values)
+            self.scene.texts.fill(key, &values)
         });
         let needs = self.scene.texts.fill(Key::QuorumNeeds, &[("need", &tally.need)]);
         let meter = parts::meter_width(tally.slots, size) + size * 0.5;
@@ -87,8 +123,8 @@ impl Canvas<'_> {
             group.add(parts::meter("meter", &tally.names, tally.need, tally.slots, size));
         }
         let class = match tally.kind {
-            "committed" | "elected" | "established" => "good-text",
-            "committed-early" => "alarm-text",
+            Counted::Committed | Counted::Elected | Counted::Established => "good-text",
+            Counted::CommittedEarly => "alarm-text",
             _ => "bold-text",
         };
         group.text(class, point(meter, 0.0), words_size, Anchor::Start, words);
@@ -101,15 +137,18 @@ impl Canvas<'_> {
         let write = leader.outstanding.iter().find(|(zxid, _)| self.write(leader, *zxid).is_some());
         let Some((zxid, by)) = write.or(leader.outstanding.first()) else { return Vec::new() };
         if let Some(MembersView { committed, proposed: Some(proposed) }) = &leader.details.members {
-            return vec![Tally::among("old-voters", by, committed), Tally::among("new-voters", by, proposed)];
+            return vec![
+                Tally::among(Counted::OldVoters, by, committed),
+                Tally::among(Counted::NewVoters, by, proposed),
+            ];
         }
 
         let about = find(leader, *zxid).map_or_else(|| zxid.to_string(), |cell| self.transaction(&cell.transaction));
         let (kind, about) = match self.epoch_word() {
-            None if by.len() >= leader.quorum => ("enough-replies", leader.id.to_string()),
-            None => ("replies", leader.id.to_string()),
-            Some(_) if self.rule.is_met(by, leader.quorum) || zxid.epoch() < leader.epoch => ("held-back", about),
-            Some(_) => ("acks", about),
+            None if by.len() >= leader.quorum => (Counted::EnoughReplies, leader.id.to_string()),
+            None => (Counted::Replies, leader.id.to_string()),
+            Some(_) if self.rule.is_met(by, leader.quorum) || zxid.epoch() < leader.epoch => (Counted::HeldBack, about),
+            Some(_) => (Counted::Acks, about),
         };
         let tally = Tally::new(kind, about, by, leader, island);
         let needs_all = View::Participants.suits(self.scene.world.spec().protocol);
@@ -127,21 +166,25 @@ impl Canvas<'_> {
         let mut events = events.take_while(|event| !cuts_off(event, leader.id));
         let (kind, about, by) = events.find_map(|event| match event {
             TraceEvent::Note { server, what } if *server == leader.id => match what {
-                ProtocolEvent::Elected { voters, .. } => Some(("elected", leader.id.to_string(), voters.clone())),
+                ProtocolEvent::Elected { voters, .. } => {
+                    Some((Counted::Elected, leader.id.to_string(), voters.clone()))
+                }
                 ProtocolEvent::Committed { zxid } if is_established(leader) && zxid.epoch() == leader.epoch => {
-                    Some(("committed", self.write(leader, *zxid)?, self.acknowledged_by(leader.id, *zxid)))
+                    Some((Counted::Committed, self.write(leader, *zxid)?, self.acknowledged_by(leader.id, *zxid)))
                 }
                 _ => None,
             },
             TraceEvent::ProtocolStep { server, what } if *server == leader.id && self.epoch_word().is_some() => {
                 match what.kind {
                     StepKind::Established if what.raft.is_none() => {
-                        Some(("established", leader.id.to_string(), what.by.clone()))
+                        Some((Counted::Established, leader.id.to_string(), what.by.clone()))
                     }
-                    StepKind::Established => Some(("elected", leader.id.to_string(), what.by.clone())),
-                    StepKind::IsChosen => {
-                        Some(("committed", protocols::step_value(self.scene.texts, &what.value), what.by.clone()))
-                    }
+                    StepKind::Established => Some((Counted::Elected, leader.id.to_string(), what.by.clone())),
+                    StepKind::IsChosen => Some((
+                        Counted::Committed,
+                        protocols::step_value(self.scene.texts, &what.value),
+                        what.by.clone(),
+                    )),
                     _ => None,
                 }
             }
@@ -152,8 +195,8 @@ impl Canvas<'_> {
             island.voters.contains(id)
                 && island.servers.iter().any(|server| server.id == *id && server.state != DisplayState::Down)
         };
-        let is_short = kind == "committed" && !self.rule.is_met(&by, leader.quorum);
-        let kind = if is_short { "committed-early" } else { kind };
+        let is_short = kind == Counted::Committed && !self.rule.is_met(&by, leader.quorum);
+        let kind = if is_short { Counted::CommittedEarly } else { kind };
         (!by.is_empty() && by.iter().all(is_there)).then(|| Tally::new(kind, about, &by, leader, island))
     }
 
@@ -190,7 +233,7 @@ fn votes(island: &Island<'_>, rule: &QuorumRule) -> Option<Tally> {
 
     let by: Vec<ServerId> =
         counter.ballots.iter().filter(|(_, ballot)| *ballot == vote).map(|(voter, _)| *voter).collect();
-    let kind = if rule.is_met(&by, counter.quorum) { "enough-votes" } else { "votes" };
+    let kind = if rule.is_met(&by, counter.quorum) { Counted::EnoughVotes } else { Counted::Votes };
     Some(Tally::new(kind, vote.leader.to_string(), &by, counter, island))
 }
 
@@ -204,6 +247,6 @@ fn raft_votes(island: &Island<'_>) -> Option<Tally> {
     let (candidate, votes) = candidates.max_by_key(|(server, votes)| (server.epoch, *votes))?;
     Some(Tally {
         names: vec![String::new(); votes],
-        ..Tally::new("votes", candidate.id.to_string(), &[], candidate, island)
+        ..Tally::new(Counted::Votes, candidate.id.to_string(), &[], candidate, island)
     })
 }

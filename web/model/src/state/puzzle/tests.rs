@@ -2,12 +2,11 @@ use crate::action::{Action, PuzzleAction, Target, TimeAction};
 use crate::course::outline;
 use crate::lessons::scenarios;
 use crate::puzzle::ladder::SolutionStep::{Ask, Cut, Kill, Repair, Restart, Until};
-use crate::puzzle::ladder::{HINTS, LADDER, Puzzle, SolutionStep};
+use crate::puzzle::ladder::{LADDER, Puzzle, SolutionStep};
 use crate::puzzle::referee::{Miss, Verdict};
 use crate::state::State;
 use crate::state::puzzle::offered_moves;
 use crate::texts::puzzles::move_name;
-use crate::texts::{Lang, Texts};
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command};
 
@@ -77,11 +76,6 @@ fn run(state: &mut State) -> Verdict {
 fn the_course_lists_the_ladder_and_each_puzzle_has_its_texts() {
     let chapter = outline::chapter_of(LADDER[0].name).unwrap();
     assert!(chapter.main.lessons().eq(LADDER.iter().map(|puzzle| puzzle.name)));
-
-    let texts = Texts::load(Lang::Zh);
-    for part in (1..=HINTS).map(|number| format!("hint.{number}")).chain(["reason".into()]) {
-        assert!(LADDER.iter().all(|puzzle| texts.has(&puzzle.key_of(&part))), "{part}");
-    }
 }
 
 #[test]
@@ -106,7 +100,7 @@ fn no_puzzle_is_solved_by_waiting() {
         let mut state = turn(puzzle.name);
         assert_eq!(verdict(&state), Verdict::Open, "{}", puzzle.name);
         if run(&mut state) == Verdict::Missed(Miss::Typical) {
-            assert!(state.texts.has(&puzzle.key_of("miss")), "{}", puzzle.name);
+            assert!(puzzle.texts.miss.is_some(), "{}", puzzle.name);
         }
 
         while state.timeline().world().now().0 < 30_000_000 && state.playback.timeline.step().is_some() {}
@@ -195,7 +189,7 @@ fn killing_the_holder_or_the_leader_is_a_miss_with_a_reason() {
         let mut state = turn(name);
         choose(&mut state, command);
         assert_eq!(run(&mut state), Verdict::Missed(Miss::Typical));
-        assert!(state.texts.has(&Puzzle::named(name).unwrap().key_of("miss")));
+        assert!(Puzzle::named(name).unwrap().texts.miss.is_some());
     }
 }
 

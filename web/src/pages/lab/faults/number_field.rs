@@ -14,6 +14,7 @@ use zebu_lab_model::texts::{Key, Texts};
 #[derive(Clone, Copy)]
 pub(super) struct NumberField {
     name: &'static str,
+    label: Key,
     /// What a typed 1 stands for: 1000 for seconds that are read as milliseconds.
     unit: u32,
     range: (u32, u32),
@@ -30,20 +31,26 @@ enum Empty {
 
 const HOUR_MS: u32 = 3_600_000;
 
-pub(super) const SYNC: NumberField = NumberField::new("sync", 1, (1, MAX_DURATION_MS), Empty::Number(300));
-pub(super) const DELAY: NumberField = NumberField::new("delay", 1, (1, MAX_DURATION_MS), Empty::Number(200));
-pub(super) const LOSS: NumberField = NumberField::new("loss", 1, (1, MAX_LOSS_PERCENT), Empty::Number(5));
-pub(super) const DOWN: NumberField = NumberField::new("down", 1000, (10, MAX_DURATION_MS), Empty::Number(2000));
-pub(super) const UP: NumberField = NumberField { name: "up", ..DOWN };
-pub(super) const CLIENTS: NumberField = NumberField::new("clients", 1, (1, MAX_CLIENTS), Empty::Number(300));
+pub(super) const SYNC: NumberField =
+    NumberField::new("sync", Key::TimedFieldSync, 1, (1, MAX_DURATION_MS), Empty::Number(300));
+pub(super) const DELAY: NumberField =
+    NumberField::new("delay", Key::TimedFieldDelay, 1, (1, MAX_DURATION_MS), Empty::Number(200));
+pub(super) const LOSS: NumberField =
+    NumberField::new("loss", Key::TimedFieldLoss, 1, (1, MAX_LOSS_PERCENT), Empty::Number(5));
+pub(super) const DOWN: NumberField =
+    NumberField::new("down", Key::TimedFieldDown, 1000, (10, MAX_DURATION_MS), Empty::Number(2000));
+pub(super) const UP: NumberField = NumberField { name: "up", label: Key::TimedFieldUp, ..DOWN };
+pub(super) const CLIENTS: NumberField =
+    NumberField::new("clients", Key::TimedFieldClients, 1, (1, MAX_CLIENTS), Empty::Number(300));
 pub(super) const DURATION: NumberField =
-    NumberField::new("duration", 1000, (1, HOUR_MS), Empty::Nothing(Key::TimedNoEnd));
-pub(super) const AFTER: NumberField = NumberField::new("after", 1000, (0, HOUR_MS), Empty::Nothing(Key::TimedNow));
-pub(super) const SKIP: NumberField = NumberField::new("skip", 1, (1, 600), Empty::Number(30));
+    NumberField::new("duration", Key::TimedFieldDuration, 1000, (1, HOUR_MS), Empty::Nothing(Key::TimedNoEnd));
+pub(super) const AFTER: NumberField =
+    NumberField::new("after", Key::TimedFieldAfter, 1000, (0, HOUR_MS), Empty::Nothing(Key::TimedNow));
+pub(super) const SKIP: NumberField = NumberField::new("skip", Key::TimedFieldSkip, 1, (1, 600), Empty::Number(30));
 
 impl NumberField {
-    const fn new(name: &'static str, unit: u32, range: (u32, u32), empty: Empty) -> NumberField {
-        NumberField { name, unit, range, empty }
+    const fn new(name: &'static str, label: Key, unit: u32, range: (u32, u32), empty: Empty) -> NumberField {
+        NumberField { name, label, unit, range, empty }
     }
 
     /// It has no `value`, which each drawing during playback would restore.
@@ -54,7 +61,7 @@ impl NumberField {
             Empty::Nothing(key) => texts.t(key),
         };
         html! {
-            <label key={self.name}>{ texts.named(&format!("timed.field.{}", self.name)) }
+            <label key={self.name}>{ texts.t(self.label) }
                 <input type="number" name={self.name} min={typed(self.range.0)} max={typed(self.range.1)}
                     step={if self.unit == 1 { "1" } else { "any" }} {placeholder}/>
             </label>

@@ -10,23 +10,27 @@ use zebu_core::sim::timed_fault::{FailureSpec, FaultChange, FaultSpec};
 use zebu_lab_model::action::Action;
 use zebu_lab_model::texts::{Key, Texts, capital, failures};
 
-/// The name of a kind of [`FailureSpec`], and the fields of its numbers.
-type Kind = (&'static str, &'static [NumberField]);
+/// The name of a kind of [`FailureSpec`], its text, and the fields of its numbers.
+type Kind = (&'static str, Key, &'static [NumberField]);
 
 const OF_LOCATION: &[Kind] = &[
-    ("pause", &[]),
-    ("crash", &[]),
-    ("power-off", &[]),
-    ("cut-off", &[]),
-    ("cut-incoming", &[]),
-    ("slow-disk", &[SYNC]),
-    ("full-disk", &[]),
-    ("lost-disk", &[]),
-    ("slow-network", &[DELAY]),
-    ("lossy-network", &[LOSS]),
+    ("pause", Key::TimedKindPause, &[]),
+    ("crash", Key::TimedKindCrash, &[]),
+    ("power-off", Key::TimedKindPowerOff, &[]),
+    ("cut-off", Key::TimedKindCutOff, &[]),
+    ("cut-incoming", Key::TimedKindCutIncoming, &[]),
+    ("slow-disk", Key::TimedKindSlowDisk, &[SYNC]),
+    ("full-disk", Key::TimedKindFullDisk, &[]),
+    ("lost-disk", Key::TimedKindLostDisk, &[]),
+    ("slow-network", Key::TimedKindSlowNetwork, &[DELAY]),
+    ("lossy-network", Key::TimedKindLossyNetwork, &[LOSS]),
 ];
-const OF_LINK: &[Kind] =
-    &[("cut-link", &[]), ("slow-link", &[DELAY]), ("flapping-link", &[DOWN, UP]), ("reset-link", &[])];
+const OF_LINK: &[Kind] = &[
+    ("cut-link", Key::TimedKindCutLink, &[]),
+    ("slow-link", Key::TimedKindSlowLink, &[DELAY]),
+    ("flapping-link", Key::TimedKindFlappingLink, &[DOWN, UP]),
+    ("reset-link", Key::TimedKindResetLink, &[]),
+];
 
 /// What can fail.
 #[derive(Clone, PartialEq)]
@@ -51,8 +55,8 @@ impl Subject {
         match self {
             Subject::Location(_) => [OF_LOCATION, if has_links { OF_LINK } else { &[] }].concat(),
             Subject::Link(_) => OF_LINK.to_vec(),
-            Subject::Client(_) => vec![("pause-client", &[])],
-            Subject::Load => vec![("reconnect", &[CLIENTS])],
+            Subject::Client(_) => vec![("pause-client", Key::TimedKindPauseClient, &[])],
+            Subject::Load => vec![("reconnect", Key::TimedKindReconnect, &[CLIENTS])],
         }
     }
 
@@ -91,11 +95,11 @@ pub(super) fn TimedFaultForm(Props { subjects, locations }: &Props) -> Html {
 
     let mut ends = subject.other_ends(locations);
     let kinds = subject.kinds(!ends.is_empty());
-    let names = kinds.iter().map(|(name, _)| texts.named(&format!("timed.kind.{name}"))).collect();
+    let names = kinds.iter().map(|(_, key, _)| texts.t(*key)).collect();
     let (index, kind_list) = choose(texts.t(Key::TimedWhat), names, &choices[1]);
-    let (name, sizes) = kinds[index];
+    let (name, _, sizes) = kinds[index];
 
-    ends.retain(|_| OF_LINK.iter().any(|(of_link, _)| *of_link == name));
+    ends.retain(|_| OF_LINK.iter().any(|(of_link, ..)| *of_link == name));
     let names = ends.iter().map(|end| capital(&failures::location(texts, end))).collect();
     let (index, end_list) = choose(texts.t(Key::TimedOtherEnd), names, &choices[2]);
     let other_end = ends.get(index).cloned();

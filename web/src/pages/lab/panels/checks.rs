@@ -7,6 +7,7 @@ use zebu_core::sim::check::Rule;
 use zebu_core::typed::view::CheckView;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::texts::Key;
+use zebu_lab_model::texts::invariants;
 
 /// The invariants about sessions and responses.
 const SESSIONS: [Rule; 4] =
@@ -38,7 +39,7 @@ pub fn Checks(Props { checks, diverged, moments }: &Props) -> Html {
         let tla = known.and_then(Rule::tla);
         let ill = c.broken.is_some();
         let state = if ill { t.t(Key::ChecksIll) } else { t.t(Key::ChecksWell) };
-        let text = t.named(&format!("check.{}", c.name));
+        let text = invariants::title(t, &c.name);
         // The chip shows the name in the specification, then its meaning.
         let (name, title) = match tla {
             Some(tla) => (tla.to_string(), format!("{text}: {state}")),
@@ -57,7 +58,7 @@ pub fn Checks(Props { checks, diverged, moments }: &Props) -> Html {
                 let moment = moments.iter().find(|(r, _)| Some(*r) == rule(c)).map(|(_, m)| *m);
                 html! {
                     <div class="broken-rule" data-broken={c.name.clone()}>
-                        <p><b>{ t.named(&format!("check.{}", c.name)) }</b>{ ": " }{ c.broken.clone().unwrap_or_default() }</p>
+                        <p><b>{ invariants::title(t, &c.name) }</b>{ ": " }{ c.broken.clone().unwrap_or_default() }</p>
                         if let Some(moment) = moment {
                             <Button label={t.fill(Key::EventsGo, &[("n", &moment)])} action={Action::Seek(moment)}/>
                         }

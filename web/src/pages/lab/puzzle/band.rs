@@ -62,7 +62,7 @@ fn success(state: &State, referee: &Referee) -> Html {
         Some(Ordering::Greater) | None => t.t(Key::PuzzleSolved),
     };
     let reason = match referee.puzzle {
-        Some(puzzle) => t.named(&puzzle.key_of("reason")),
+        Some(puzzle) => t.t(puzzle.texts.reason),
         None => t.own(&referee.challenge.proof),
     };
     html! { <p><b>{ heading }</b>{ " " }{ reason }</p> }
@@ -70,8 +70,8 @@ fn success(state: &State, referee: &Referee) -> Html {
 
 fn failure(state: &State, referee: &Referee, miss: Miss) -> Html {
     let t = &state.texts;
-    let reason = match (miss, referee.puzzle) {
-        (Miss::Typical, Some(puzzle)) => t.named(&puzzle.key_of("miss")),
+    let reason = match (miss, referee.puzzle.and_then(|puzzle| puzzle.texts.miss)) {
+        (Miss::Typical, Some(explanation)) => t.t(explanation),
         (Miss::Typical | Miss::Waiting, _) => t.t(Key::PuzzleMissedWaiting),
         (Miss::Forbidden, _) => t.t(Key::PuzzleMissedForbidden),
     };
@@ -89,7 +89,7 @@ fn help(state: &State, referee: &Referee) -> Html {
         (Help::Hint, Some(puzzle), _) => {
             let number = state.mode.attempt().hints.saturating_sub(1) % HINTS + 1;
             let heading = t.fill(Key::PuzzleHintNumber, &[("n", &number), ("all", &HINTS)]);
-            (heading, t.named(&puzzle.key_of(&format!("hint.{number}"))))
+            (heading, t.t(puzzle.texts.hints[number - 1]))
         }
         (Help::Moves, ..) => {
             let names: Vec<String> = referee.moves.iter().filter_map(|command| move_name(t, command)).collect();

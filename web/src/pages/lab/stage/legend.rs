@@ -11,6 +11,7 @@ use zebu_lab_model::drawing::parts::{self, EntryState};
 use zebu_lab_model::drawing::{Anchor, Drawing, Group, point};
 use zebu_lab_model::geometry::{Area, Point};
 use zebu_lab_model::pictures::legend::Legend as Model;
+use zebu_lab_model::pictures::legend::explanation;
 use zebu_lab_model::texts::Key;
 
 #[derive(Properties, PartialEq)]
@@ -28,15 +29,14 @@ pub fn Legend(Props { legend }: &Props) -> Html {
                 <Button class="icon-only tiny" label={t.t(Key::LegendClose)} action={Action::View(ViewAction::Legend)}>{ icons::close() }</Button>
             </div>
             <ul>
-                { for legend.signs.iter().map(|sign| html! {
+                { for legend.signs.iter().map(|(sign, text)| html! {
                     <li key={*sign} data-glyph={*sign}>
                         <span class="legend-sign" aria-hidden="true"><Picture drawing={sample(sign)}/></span>
-                        <span>{ t.named(&format!("legend.{sign}")) }</span>
+                        <span>{ t.t(*text) }</span>
                     </li>
                 }) }
                 { for legend.kinds.iter().map(|kind| {
-                    let key = format!("legend.message.{kind}");
-                    let text = if t.has(&key) { t.named(&key) } else { t.t(Key::LegendMessageOther) };
+                    let text = t.t(explanation(*kind));
                     html! { <li key={kind.name()} data-kind={kind.name()}><b>{ kind.name() }</b><span>{ text }</span></li> }
                 }) }
             </ul>

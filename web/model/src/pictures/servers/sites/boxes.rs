@@ -111,13 +111,12 @@ impl Canvas<'_> {
             return;
         }
 
-        let (key, class) = match lost {
-            0 if self.obstacle == Some(Obstacle::Clients) => (Key::SiteWaiting, "alarm-text"),
-            0 => (Key::SiteConnected, "soft-text"),
-            _ => (Key::SiteDisconnected, "alarm-text"),
+        let (keys, class) = match lost {
+            0 if self.obstacle == Some(Obstacle::Clients) => ([Key::SiteWaiting, Key::SiteWaitingShort], "alarm-text"),
+            0 => ([Key::SiteConnected, Key::SiteConnectedShort], "soft-text"),
+            _ => ([Key::SiteDisconnected, Key::SiteDisconnectedShort], "alarm-text"),
         };
-        let [long, short] =
-            ["", ".short"].map(|form| t.fill_named(&format!("{key}{form}"), &[("n", &lost), ("all", &all)]));
+        let [long, short] = keys.map(|key| t.fill(key, &[("n", &lost), ("all", &all)]));
         let (dots, pitch) = (all.min(MAX_DOTS), size * 0.9);
         if f64::from(dots + 1) * pitch + text::width(&short, size) <= row.width() {
             self.taken.area(Area { right: row.left + f64::from(dots) * pitch, ..row });
