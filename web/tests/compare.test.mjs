@@ -163,7 +163,7 @@ test('a compared protocol runs in free mode, with its states in the text version
   await twin.locator('[data-server="4"] [data-value="committed"]').waitFor({ state: 'attached' });
   assert.equal(await twin.locator('[data-server="1"] [data-field="role"]').textContent(), 'coordinator');
   assert.equal(await twin.locator('[data-server="2"] [data-field="role"]').textContent(), 'participant');
-  assert.equal(await lab.page.locator('[data-check="atomicity"].well').count(), 1);
+  assert.equal(await lab.page.locator('[data-check="atomicity"].is-ok').count(), 1);
 });
 
 test('three-phase commit turns its chip red with both histories as the reason', async () => {
@@ -189,5 +189,5 @@ test('a change of the election timeouts of Raft starts a new run with the same s
   const twin = lab.page.getByTestId('servers');
   await twin.locator('[data-server="5"] [data-field="role"]', { hasText: 'candidate' }).waitFor({ state: 'attached' });
   assert.equal(await twin.locator('[data-field="role"]', { hasText: 'leader' }).count(), 0);
-  assert.equal(await lab.page.locator('[data-check="election-safety"].well').count(), 1);
+  assert.equal(await lab.page.locator('[data-check="election-safety"].is-ok').count(), 1);
 });

@@ -219,7 +219,7 @@ test('random faults start with a seed that is shown, and stop', async () => {
   await lab.play();
   await lab.page.waitForTimeout(4000);
   await lab.pause();
-  assert.equal(await lab.page.locator('.chip.ill').count(), 0);
+  assert.equal(await lab.page.locator('.chip.is-broken').count(), 0);
   await open(lab, 'Random faults');
   await lab.press('Stop and repair all');
   assert.equal(await lab.page.getByTestId('chaos').count(), 0);

@@ -59,8 +59,8 @@ test('a wait that can never end is told, whether it has a limit or none that any
     await lab.button('To the end').first().dispatchEvent('click');
   };
   await open(wait(2000));
-  await lab.page.locator('.outcome.ill').waitFor();
-  assert.match(await lab.page.locator('.outcome.ill').textContent(), /within 2000 ms/);
+  await lab.page.locator('.outcome.is-broken').waitFor();
+  assert.match(await lab.page.locator('.outcome.is-broken').textContent(), /within 2000 ms/);
   await goesOn(lab);
   // Fifty days of waiting: the page says where it is, and the wait can be stopped.
   await open(wait(4_000_000_000));

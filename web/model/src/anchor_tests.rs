@@ -1,7 +1,7 @@
 //! Saved runs outlive a change of the protocol. Other latencies and seeds stand in for such a change.
 
 use crate::action::{Action, TimeAction, View};
-use crate::editor::edit::Change;
+use crate::editor::edit::DraftEdit;
 use crate::editor::lesson_file::{export, import};
 use crate::lessons::scenario_file;
 use crate::state::State;
@@ -74,7 +74,7 @@ fn lesson() -> Value {
         (import(&scenario_file::read(&file).unwrap()).unwrap(), State::after(Action::OpenFile(file)));
     for holds in [LEADS, HAS_COMMITTED, LEADS_AGAIN] {
         step_until(&mut state, holds);
-        Change::AddPassage(View::Servers).apply(&mut draft, None, state.timeline().moment()).unwrap();
+        DraftEdit::AddPassage(View::Servers).apply(&mut draft, None, state.timeline().moment()).unwrap();
     }
     serde_json::from_str(&export(&draft).unwrap()).unwrap()
 }

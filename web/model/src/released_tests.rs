@@ -3,7 +3,7 @@
 use crate::action::{Action, TimeAction};
 use crate::editor::draft::Draft;
 use crate::editor::lesson_file;
-use crate::lessons::progress::Progress;
+use crate::lessons::progress::CourseProgress;
 use crate::puzzle::referee::Verdict;
 use crate::route::Route;
 use crate::state::State;
@@ -65,6 +65,6 @@ fn deployments_open_in_explore_and_in_the_lab() {
 
 #[test]
 fn progress_is_kept() {
-    let progress = Progress::read(|key| saved()["localStorage"][key].as_str().map(String::from));
+    let progress = CourseProgress::read(|key| saved()["localStorage"][key].as_str().map(String::from));
     assert!(progress.solved.contains("puzzle-stale-read") && progress.finished.contains("puzzle-stale-read"));
 }

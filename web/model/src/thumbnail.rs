@@ -11,17 +11,17 @@ use std::rc::Rc;
 /// The size of a picture in its own units. The course shows it about half as large.
 const SIZE: (f64, f64) = (640.0, 360.0);
 
-/// The limit of moves for one call of [`Rehearsal::advance`], as for a frame of playback.
+/// The limit of moves for one call of [`HiddenRun::advance`], as for a frame of playback.
 const MOVES: usize = 30;
 
 /// A lesson that is played without being shown.
-pub struct Rehearsal(State);
+pub struct HiddenRun(State);
 
-impl Rehearsal {
-    pub fn new(lesson: &str, lang: Lang) -> Rehearsal {
+impl HiddenRun {
+    pub fn new(lesson: &str, lang: Lang) -> HiddenRun {
         let mut state = State::new(lang);
         state.reduce(Action::Scenario(lesson.into()));
-        Rehearsal(state)
+        HiddenRun(state)
     }
 
     /// Plays a little further, so that the page stays responsive. Returns the picture when its moment is reached.
@@ -62,12 +62,12 @@ mod tests {
     #[test]
     fn every_lesson_has_a_picture_from_before_its_first_answer() {
         for name in scenarios::names() {
-            let mut rehearsal = Rehearsal::new(name, Lang::En);
-            let drawing = (0..500).find_map(|_| rehearsal.advance()).expect(name);
+            let mut run = HiddenRun::new(name, Lang::En);
+            let drawing = (0..500).find_map(|_| run.advance()).expect(name);
             assert!(!drawing.root.groups.is_empty(), "{name}");
 
-            let first = rehearsal.0.scenario().unwrap().steps().iter().position(|step| step.predict.is_some());
-            assert_eq!(rehearsal.0.question().map(|(step, _)| step), first, "{name}");
+            let first = run.0.scenario().unwrap().steps().iter().position(|step| step.predict.is_some());
+            assert_eq!(run.0.question().map(|(step, _)| step), first, "{name}");
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Reads the files that somebody has chosen or dropped, and saves files.
 
-use crate::browser::{self, words};
+use crate::browser::{self, error_message};
 use js_sys::{Array, Reflect, Uint8Array};
 use wasm_bindgen::JsCast;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
@@ -79,12 +79,12 @@ pub fn save(name: &str, bytes: &[u8], media_type: &str) -> Result<(), String> {
     let options = BlobPropertyBag::new();
     options.set_type(media_type);
     let blob = Blob::new_with_u8_array_sequence_and_options(&Array::of1(&Uint8Array::from(bytes)), &options);
-    save_address(name, &Url::create_object_url_with_blob(&blob.map_err(words)?).map_err(words)?)
+    save_address(name, &Url::create_object_url_with_blob(&blob.map_err(error_message)?).map_err(error_message)?)
 }
 
 /// Like [`save`], for the data at an address.
 pub fn save_address(name: &str, address: &str) -> Result<(), String> {
-    let link: HtmlAnchorElement = browser::document()?.create_element("a").map_err(words)?.unchecked_into();
+    let link: HtmlAnchorElement = browser::document()?.create_element("a").map_err(error_message)?.unchecked_into();
     link.set_href(address);
     link.set_download(name);
     link.click();

@@ -7,7 +7,7 @@ use zebu_core::time::Instant;
 use zebu_lab_model::history::messages::Side;
 use zebu_lab_model::pictures::labelled::Labelled;
 use zebu_lab_model::pictures::packets::message_path::pill;
-use zebu_lab_model::pictures::packets::{Change, DOT, Dots, Layer, Look, Motion, Shown, Sprite};
+use zebu_lab_model::pictures::packets::{DOT, Dots, Layer, Look, Motion, Shown, Sprite, SpriteUpdate};
 use zebu_lab_model::pictures::servers::Stage;
 
 const SVG: &str = "http://www.w3.org/2000/svg";
@@ -72,8 +72,8 @@ impl Painter {
         }
         for change in changes {
             match change {
-                Change::Show(slot, sprite) => self.show(slot, &sprite),
-                Change::Hide(slot) => self.hide(slot),
+                SpriteUpdate::Show(slot, sprite) => self.show(slot, &sprite),
+                SpriteUpdate::Hide(slot) => self.hide(slot),
             }
         }
     }

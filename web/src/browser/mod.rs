@@ -34,7 +34,7 @@ fn document() -> Result<Document, String> {
     web_sys::window().and_then(|w| w.document()).ok_or_else(|| "no document".to_string())
 }
 
-pub fn words(error: JsValue) -> String {
+pub fn error_message(error: JsValue) -> String {
     error.as_string().unwrap_or_else(|| format!("{error:?}"))
 }
 

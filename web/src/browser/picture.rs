@@ -1,6 +1,6 @@
 //! Saves the stage as a picture. If the browser refuses, the reason is returned.
 
-use crate::browser::{document, files, svg_painter, words};
+use crate::browser::{document, error_message, files, svg_painter};
 use wasm_bindgen::JsCast;
 use web_sys::{
     CanvasRenderingContext2d, CssStyleSheet, Element, HtmlCanvasElement, SvgTextContentElement, XmlSerializer,
@@ -29,15 +29,15 @@ fn styles() -> Result<String, String> {
 /// # Errors
 /// The page has no stage.
 pub fn stage() -> Result<Element, String> {
-    document()?.query_selector(".stage-box .drawing").map_err(words)?.ok_or_else(|| "there is no stage".into())
+    document()?.query_selector(".stage-box .drawing").map_err(error_message)?.ok_or_else(|| "there is no stage".into())
 }
 
 /// The colour of the page behind the stage.
 pub fn paper() -> Result<String, String> {
     let window = web_sys::window().ok_or("no window")?;
     let body = document()?.body().ok_or("no page")?;
-    let style = window.get_computed_style(&body).map_err(words)?.ok_or("no style")?;
-    style.get_property_value("background-color").map_err(words)
+    let style = window.get_computed_style(&body).map_err(error_message)?.ok_or("no style")?;
+    style.get_property_value("background-color").map_err(error_message)
 }
 
 /// The stage as an SVG that stands alone.
@@ -45,10 +45,11 @@ fn stage_svg() -> Result<String, String> {
     let document = document()?;
     let stage = stage()?;
     let bounds = stage.get_bounding_client_rect();
-    let copy: Element = stage.clone_node_with_deep(true).map_err(words)?.dyn_into().map_err(|_| "no element")?;
+    let copy: Element =
+        stage.clone_node_with_deep(true).map_err(error_message)?.dyn_into().map_err(|_| "no element")?;
     keep_text_widths(&stage, &copy)?;
     let root = document.document_element().ok_or("no root")?;
-    let set = |name: &str, value: &str| copy.set_attribute(name, value).map_err(words);
+    let set = |name: &str, value: &str| copy.set_attribute(name, value).map_err(error_message);
     set("xmlns", "http://www.w3.org/2000/svg")?;
     set("width", &format!("{:.0}", bounds.width()))?;
     set("height", &format!("{:.0}", bounds.height()))?;
@@ -56,10 +57,10 @@ fn stage_svg() -> Result<String, String> {
     let dark = crate::browser::media("(prefers-color-scheme: dark)");
     let theme = root.get_attribute("data-theme").unwrap_or_else(|| if dark { "dark" } else { "light" }.into());
     set("data-theme", &theme)?;
-    let style = document.create_element_ns(Some("http://www.w3.org/2000/svg"), "style").map_err(words)?;
+    let style = document.create_element_ns(Some("http://www.w3.org/2000/svg"), "style").map_err(error_message)?;
     style.set_text_content(Some(&styles()?));
-    copy.insert_before(&style, copy.first_child().as_ref()).map_err(words)?;
-    XmlSerializer::new().and_then(|s| s.serialize_to_string(&copy)).map_err(words)
+    copy.insert_before(&style, copy.first_child().as_ref()).map_err(error_message)?;
+    XmlSerializer::new().and_then(|s| s.serialize_to_string(&copy)).map_err(error_message)
 }
 
 /// The file has no fonts, and the viewer's may be too wide for the boxes. So each text gets the width that it has here.
@@ -68,8 +69,8 @@ fn keep_text_widths(shown: &Element, copy: &Element) -> Result<(), String> {
     for (text, copy) in (0..shown.length()).filter_map(|index| shown.item(index).zip(copies.item(index))) {
         let Some(text) = text.dyn_ref::<SvgTextContentElement>() else { continue };
         copy.set_attribute("textLength", &format!("{:.1}", f64::from(text.get_computed_text_length())))
-            .map_err(words)?;
-        copy.set_attribute("lengthAdjust", "spacingAndGlyphs").map_err(words)?;
+            .map_err(error_message)?;
+        copy.set_attribute("lengthAdjust", "spacingAndGlyphs").map_err(error_message)?;
     }
     Ok(())
 }
@@ -77,10 +78,10 @@ fn keep_text_widths(shown: &Element, copy: &Element) -> Result<(), String> {
 /// A canvas that nobody sees.
 pub fn canvas(width: f64, height: f64) -> Result<(HtmlCanvasElement, CanvasRenderingContext2d), String> {
     let canvas: HtmlCanvasElement =
-        document()?.create_element("canvas").map_err(words)?.dyn_into().map_err(|_| "no canvas".to_string())?;
+        document()?.create_element("canvas").map_err(error_message)?.dyn_into().map_err(|_| "no canvas".to_string())?;
     canvas.set_width(width as u32);
     canvas.set_height(height as u32);
-    let context = canvas.get_context("2d").map_err(words)?.ok_or("no context")?;
+    let context = canvas.get_context("2d").map_err(error_message)?.ok_or("no context")?;
     let context = context.dyn_into().map_err(|_| "no context".to_string())?;
     Ok((canvas, context))
 }
@@ -96,6 +97,6 @@ pub fn save_stage(png: bool) -> Result<(), String> {
     let (canvas, context) = canvas(bounds.width() * SHARP, bounds.height() * SHARP)?;
     context.set_fill_style_str(&paper()?);
     context.fill_rect(0.0, 0.0, bounds.width() * SHARP, bounds.height() * SHARP);
-    svg_painter::paint(&context, &stage, SHARP).map_err(words)?;
-    files::save_address("zebu.png", &canvas.to_data_url().map_err(words)?)
+    svg_painter::paint(&context, &stage, SHARP).map_err(error_message)?;
+    files::save_address("zebu.png", &canvas.to_data_url().map_err(error_message)?)
 }

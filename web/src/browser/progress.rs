@@ -1,10 +1,10 @@
 //! The lessons and puzzles that were done in this browser.
 
 use crate::browser;
-use zebu_lab_model::lessons::progress::{ANSWERS, FINISHED, Progress, SOLVED, names};
+use zebu_lab_model::lessons::progress::{ANSWERS, CourseProgress, FINISHED, SOLVED, names};
 
-pub fn load() -> Progress {
-    Progress::read(browser::stored)
+pub fn load() -> CourseProgress {
+    CourseProgress::read(browser::stored)
 }
 
 /// Remembers that a lesson was played to its end.

@@ -265,7 +265,7 @@ impl ComparePage {
     }
 
     /// The result at the end, and the last event in a pause. Nobody can read six captions while they change.
-    fn words(&self, index: usize, pane: &Pane) -> Option<String> {
+    fn caption(&self, index: usize, pane: &Pane) -> Option<String> {
         let (t, status) = (self.pane_texts.get(index)?, self.standings.get(index)?);
         if self.side.place() >= 1.0 {
             let outcome = &status.outcome;
@@ -310,7 +310,7 @@ impl ComparePage {
         let open = ctx.link().batch_callback(move |a| matches!(a, Action::Menu(Some(_))).then_some(Msg::Alone(name)));
         let broken = self.standings.get(index).is_some_and(|s| s.outcome.broken.is_some());
         html! {
-            <section key={name} class={classes!("side-pane", broken.then_some("ill"))} data-pane={name}
+            <section key={name} class={classes!("side-pane", broken.then_some("is-broken"))} data-pane={name}
                 aria-label={protocols::protocol(t, pane.protocol)} hidden={self.is_hidden(index)} style={self.order(index)}>
                 <div class="side-title">
                     { self.title(ctx, index, protocols::protocol(t, pane.protocol)) }
@@ -319,7 +319,7 @@ impl ComparePage {
                 <div class="side-stage" ref={self.stage_boxes.get(index).cloned().unwrap_or_default()}>
                     { Lab { texts: t.clone(), send: open }.around(with_messages(stage, false, painter.root())) }
                 </div>
-                <p class="side-words">{ self.words(index, pane) }</p>
+                <p class="side-words">{ self.caption(index, pane) }</p>
             </section>
         }
     }

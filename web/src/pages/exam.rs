@@ -11,7 +11,7 @@ use zebu_core::id::ServerId;
 use zebu_core::sim::initial_state::StateField;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::exam::answer::Answer;
-use zebu_lab_model::exam::form::{Change, Field, Form, MAX_PROPOSERS, PROTOCOLS, paxos};
+use zebu_lab_model::exam::form::{Field, Form, FormEdit, MAX_PROPOSERS, PROTOCOLS, paxos};
 use zebu_lab_model::exam::situation::Mistakes;
 use zebu_lab_model::pictures::colours::epoch_class;
 use zebu_lab_model::settings::SERVERS;
@@ -45,7 +45,7 @@ pub fn Exam(Props { form }: &Props) -> Html {
 
     html! {
         <Frame class="exam" title={t.t(Key::ExamTitle)}>
-            <form onsubmit={on_submit(send, || [Action::Exam(Change::Ask)])}>
+            <form onsubmit={on_submit(send, || [Action::Exam(FormEdit::Ask)])}>
                 if let Some(part) = &form.unread {
                     <p class="exam-mistake" role="alert">{ t.fill(Key::ExamWrongLink, &[("value", part)]) }</p>
                 }
@@ -73,7 +73,7 @@ impl Fields<'_> {
         let names = PROTOCOLS.map(|known| (protocol_key(known).into(), protocol(t, known)));
         let choose = self.send.reform(|event: Event| {
             let chosen = PROTOCOLS.into_iter().find(|known| protocol_key(*known) == value_at(&event));
-            Action::Exam(Change::Protocol(chosen.unwrap_or_default()))
+            Action::Exam(FormEdit::Protocol(chosen.unwrap_or_default()))
         });
         let fewest = SERVERS.0 + form.proposers().unwrap_or(0);
 
@@ -82,16 +82,16 @@ impl Fields<'_> {
                 <label>{ t.t(Key::ProtocolName) }
                     <select onchange={choose}>{ options(names.into(), protocol_key(form.protocol)) }</select>
                 </label>
-                { self.count(Key::ExamServers, (fewest, SERVERS.1), form.servers, Change::Servers) }
+                { self.count(Key::ExamServers, (fewest, SERVERS.1), form.servers, FormEdit::Servers) }
                 if let Some(proposers) = form.proposers() {
-                    { self.count(Key::ExamProposers, (1, MAX_PROPOSERS), proposers, |n| Change::Protocol(paxos(n))) }
+                    { self.count(Key::ExamProposers, (1, MAX_PROPOSERS), proposers, |n| FormEdit::Protocol(paxos(n))) }
                 }
-                if form.is_blank() { <Button label={t.t(Key::ExamExample)} action={Action::Exam(Change::Example)}/> }
+                if form.is_blank() { <Button label={t.t(Key::ExamExample)} action={Action::Exam(FormEdit::Example)}/> }
             </div>
         }
     }
 
-    fn count(&self, label: Key, (low, high): (u32, u32), chosen: u32, change: fn(u32) -> Change) -> Html {
+    fn count(&self, label: Key, (low, high): (u32, u32), chosen: u32, change: fn(u32) -> FormEdit) -> Html {
         let onchange =
             self.send.reform(move |event: Event| Action::Exam(change(value_at(&event).parse().unwrap_or(low))));
         let counts = (low..=high).map(|count| (count.to_string(), count.to_string())).collect();
@@ -122,7 +122,7 @@ impl Fields<'_> {
 
         let input = |field: Field| {
             let oninput =
-                self.send.reform(move |event: InputEvent| Action::Exam(Change::Type(id, field, value_at(&event))));
+                self.send.reform(move |event: InputEvent| Action::Exam(FormEdit::Type(id, field, value_at(&event))));
             let is_wrong = message(field).is_some();
             html! {
                 <td><input type="text" value={self.form.text(id, field).to_owned()} {oninput} aria-label={label(self.name(field))}
@@ -143,7 +143,7 @@ impl Fields<'_> {
                     <th scope="row">{ id.0 }</th>
                     { for fields.iter().copied().map(input) }
                     <td><input type="checkbox" checked={self.form.stopped.contains(&id)} aria-label={label(self.t.t(Key::ExamStopped))}
-                        onchange={self.send.reform(move |_| Action::Exam(Change::ToggleStopped(id)))}/></td>
+                        onchange={self.send.reform(move |_| Action::Exam(FormEdit::ToggleStopped(id)))}/></td>
                 </tr>
                 { for fields.iter().filter_map(mistake) }
             </tbody>

@@ -81,7 +81,7 @@ pub enum Action {
     /// The student's decision in a server's place.
     Decide(crate::follow::decision::Choice),
     Exercise(crate::course::exercise::Exercise),
-    Exam(crate::exam::form::Change),
+    Exam(crate::exam::form::FormEdit),
     /// Open the exam's situation in free mode.
     TryExam,
     /// To a moment.

@@ -18,7 +18,7 @@ pub enum Edit {
     DeleteDraft(u32),
     /// Goes to a passage, or to the start of the lesson.
     Select(Option<usize>),
-    Change(Change),
+    Draft(DraftEdit),
     /// Agrees that a command replaces what was recorded after it.
     Replace,
     Undo,
@@ -30,7 +30,7 @@ pub enum Edit {
 
 /// A change of the draft, or of its selected passage. "Here" is the moment on the screen.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Change {
+pub enum DraftEdit {
     /// Sets a text in one language, or in both.
     Type(Field, Option<Lang>, String),
     ToggleLanguages,
@@ -48,23 +48,23 @@ pub enum Change {
     Answer(usize),
 }
 
-impl Change {
+impl DraftEdit {
     /// Returns the passage to select, or the key of the reason why `now` is not the moment for it.
     pub(crate) fn apply(self, draft: &mut Draft, selected: Option<usize>, now: u64) -> Result<Option<usize>, Key> {
         match (self, selected.filter(|index| *index < draft.passages.len())) {
-            (Change::Type(field, lang, typed), _) => match (draft.text_mut(field, selected), lang) {
+            (DraftEdit::Type(field, lang, typed), _) => match (draft.text_mut(field, selected), lang) {
                 (Some(text), Some(Lang::En)) => text.en = typed,
                 (Some(text), Some(Lang::Zh)) => text.zh = typed,
                 (Some(text), None) => *text = Text { en: typed.clone(), zh: typed },
                 (None, _) => {}
             },
-            (Change::ToggleLanguages, _) => draft.is_bilingual = !draft.is_bilingual,
-            (Change::StartHere, _) if draft.ended_at(now) > 0 => return Err(Key::EditorRefusedStart),
-            (Change::StartHere, _) => draft.start = now,
-            (Change::AddPassage(view), _) => return add_passage(draft, view, now).map(Some),
-            (Change::EndHere, Some(index)) if !draft.may_end(index, now) => return Err(Key::EditorRefusedEnd),
-            (Change::EndHere, Some(index)) => draft.passages[index].end = now,
-            (Change::DeletePassage, Some(index)) => {
+            (DraftEdit::ToggleLanguages, _) => draft.is_bilingual = !draft.is_bilingual,
+            (DraftEdit::StartHere, _) if draft.ended_at(now) > 0 => return Err(Key::EditorRefusedStart),
+            (DraftEdit::StartHere, _) => draft.start = now,
+            (DraftEdit::AddPassage(view), _) => return add_passage(draft, view, now).map(Some),
+            (DraftEdit::EndHere, Some(index)) if !draft.may_end(index, now) => return Err(Key::EditorRefusedEnd),
+            (DraftEdit::EndHere, Some(index)) => draft.passages[index].end = now,
+            (DraftEdit::DeletePassage, Some(index)) => {
                 draft.passages.remove(index);
                 return Ok(index.checked_sub(1));
             }
@@ -76,22 +76,22 @@ impl Change {
 
     fn apply_to_passage(self, passage: &mut Passage) {
         match (self, &mut passage.question) {
-            (Change::View(view), _) => passage.view = view.name().into(),
-            (Change::RemoveHighlight, _) => passage.highlight = Value::Null,
-            (Change::RemoveTextbook, _) => passage.textbook = None,
-            (Change::AddQuestion, None) => {
+            (DraftEdit::View(view), _) => passage.view = view.name().into(),
+            (DraftEdit::RemoveHighlight, _) => passage.highlight = Value::Null,
+            (DraftEdit::RemoveTextbook, _) => passage.textbook = None,
+            (DraftEdit::AddQuestion, None) => {
                 let (question, because, choices) = (Text::default(), Text::default(), vec![Text::default(); 2]);
                 passage.question = Some(Question { question, choices, answer: NO_ANSWER, because });
             }
-            (Change::DeleteQuestion, question) => *question = None,
-            (Change::AddChoice, Some(question)) => question.choices.push(Text::default()),
-            (Change::DeleteChoice(index), Some(question)) if index < question.choices.len() => {
+            (DraftEdit::DeleteQuestion, question) => *question = None,
+            (DraftEdit::AddChoice, Some(question)) => question.choices.push(Text::default()),
+            (DraftEdit::DeleteChoice(index), Some(question)) if index < question.choices.len() => {
                 let is_kept = question.answer != index && question.answer < question.choices.len();
                 question.answer =
                     if is_kept { question.answer - usize::from(index < question.answer) } else { NO_ANSWER };
                 question.choices.remove(index);
             }
-            (Change::Answer(index), Some(question)) => question.answer = index,
+            (DraftEdit::Answer(index), Some(question)) => question.answer = index,
             _ => {}
         }
     }

@@ -1,7 +1,7 @@
 //! The state of the editor, which it keeps in step with the run on the screen and with the storage.
 
 use super::draft::{Draft, Field, words};
-use super::edit::{Change, Edit};
+use super::edit::{DraftEdit, Edit};
 use super::lesson_file::{self, ImportError};
 use super::storage::{Drafts, Saved, Storage};
 use crate::action::view_options::ViewAction;
@@ -99,7 +99,7 @@ impl Editor {
             },
             Edit::DeleteDraft(number) => self.delete(number),
             Edit::Select(passage) => self.select(passage, state),
-            Edit::Change(change) => self.change(change, state),
+            Edit::Draft(change) => self.change(change, state),
             Edit::Replace => self.replace(state),
             Edit::Undo => self.undo(state),
             Edit::Preview => self.preview(state),
@@ -236,17 +236,17 @@ impl Editor {
         state.reduce(Action::Seek(passage.map_or(draft.first_moment(), |passage| passage.end)));
     }
 
-    fn change(&mut self, change: Change, state: &mut State) {
+    fn change(&mut self, change: DraftEdit, state: &mut State) {
         let Some(mut draft) = self.draft.clone() else { return };
         let now = state.timeline().moment();
         let mut typing = None;
         match change {
-            Change::StartHere | Change::AddPassage(_) | Change::EndHere if now > MAX_EDITED_MOMENT => {
+            DraftEdit::StartHere | DraftEdit::AddPassage(_) | DraftEdit::EndHere if now > MAX_EDITED_MOMENT => {
                 return self.tell(Key::EditorRefusedLong);
             }
-            Change::StartHere => self.tell(Key::EditorMovedStart),
-            Change::Type(field, ..) => typing = Some(field),
-            Change::View(view) => state.view_options.choose(ViewAction::Show(view)),
+            DraftEdit::StartHere => self.tell(Key::EditorMovedStart),
+            DraftEdit::Type(field, ..) => typing = Some(field),
+            DraftEdit::View(view) => state.view_options.choose(ViewAction::Show(view)),
             _ => {}
         }
 

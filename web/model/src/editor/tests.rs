@@ -1,5 +1,5 @@
 use super::draft::{Draft, Field};
-use super::edit::{Change, Edit};
+use super::edit::{DraftEdit, Edit};
 use super::lesson_file::{export, import};
 use super::session::{Editor, Screen};
 use super::storage::{Saved, Storage};
@@ -83,12 +83,12 @@ impl Tab {
         self.editor.apply(edit, &mut self.state);
     }
 
-    fn change(&mut self, change: Change) {
-        self.edit(Edit::Change(change));
+    fn change(&mut self, change: DraftEdit) {
+        self.edit(Edit::Draft(change));
     }
 
     fn write(&mut self, field: Field, text: &str) {
-        self.change(Change::Type(field, None, text.into()));
+        self.change(DraftEdit::Type(field, None, text.into()));
     }
 
     fn act(&mut self, action: Action) {
@@ -97,7 +97,7 @@ impl Tab {
 
     fn passage(&mut self, moves: u64) {
         self.act(Action::Time(TimeAction::Until(Goal::Moves(moves))));
-        self.change(Change::AddPassage(View::Logs));
+        self.change(DraftEdit::AddPassage(View::Logs));
         self.write(Field::Caption, "看 <b>");
     }
 
@@ -140,7 +140,7 @@ fn every_lesson_keeps_its_run_when_captions_are_added_anywhere() {
         let name = lesson.run.name().to_owned();
         let mut draft = import(&lesson).unwrap_or_else(|error| panic!("{name}: {error:?}"));
         for moment in (draft.first_moment() + 1..draft.recording.end).step_by(23) {
-            let added = Change::AddPassage(View::Servers).apply(&mut draft, None, moment);
+            let added = DraftEdit::AddPassage(View::Servers).apply(&mut draft, None, moment);
             assert!(matches!(added, Ok(_) | Err(Key::EditorRefusedTaken)));
         }
 
@@ -169,13 +169,17 @@ fn a_command_in_the_past_asks_first_and_can_be_undone() {
 #[test]
 fn a_question_that_lost_its_answer_gets_no_link_but_survives_in_a_file() {
     let mut tab = Tab::with_lesson(&Rc::default(), Protocol::ZooKeeper);
-    for change in
-        [Change::AddQuestion, Change::AddChoice, Change::AddChoice, Change::Answer(2), Change::DeleteChoice(0)]
-    {
+    for change in [
+        DraftEdit::AddQuestion,
+        DraftEdit::AddChoice,
+        DraftEdit::AddChoice,
+        DraftEdit::Answer(2),
+        DraftEdit::DeleteChoice(0),
+    ] {
         tab.change(change);
     }
     assert_eq!(tab.draft().passages[2].question.as_ref().unwrap().answer, 1);
-    tab.change(Change::DeleteChoice(1));
+    tab.change(DraftEdit::DeleteChoice(1));
     for field in [Field::Question, Field::Choice(0), Field::Choice(1)] {
         tab.write(field, "words");
     }

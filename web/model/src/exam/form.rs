@@ -36,7 +36,7 @@ pub enum Field {
 
 /// What a teacher does with the form.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Change {
+pub enum FormEdit {
     Protocol(Protocol),
     Servers(u32),
     Type(ServerId, Field, String),
@@ -95,18 +95,18 @@ impl Form {
         !self.typed.keys().any(|(server, field)| self.fields(*server).contains(field))
     }
 
-    pub fn change(&mut self, change: Change) {
-        (self.is_asked, self.unread) = (change == Change::Ask, None);
+    pub fn change(&mut self, change: FormEdit) {
+        (self.is_asked, self.unread) = (change == FormEdit::Ask, None);
 
         match change {
-            Change::Protocol(protocol) => self.choose_protocol(protocol),
-            Change::Servers(servers) => self.servers = servers,
-            Change::Type(server, field, text) if text.is_empty() => _ = self.typed.remove(&(server, field)),
-            Change::Type(server, field, text) => _ = self.typed.insert((server, field), text),
-            Change::ToggleStopped(server) if self.stopped.contains(&server) => _ = self.stopped.remove(&server),
-            Change::ToggleStopped(server) => _ = self.stopped.insert(server),
-            Change::Example => self.fill_in_example(),
-            Change::Ask => {}
+            FormEdit::Protocol(protocol) => self.choose_protocol(protocol),
+            FormEdit::Servers(servers) => self.servers = servers,
+            FormEdit::Type(server, field, text) if text.is_empty() => _ = self.typed.remove(&(server, field)),
+            FormEdit::Type(server, field, text) => _ = self.typed.insert((server, field), text),
+            FormEdit::ToggleStopped(server) if self.stopped.contains(&server) => _ = self.stopped.remove(&server),
+            FormEdit::ToggleStopped(server) => _ = self.stopped.insert(server),
+            FormEdit::Example => self.fill_in_example(),
+            FormEdit::Ask => {}
         }
         self.keep_acceptors();
     }

@@ -1,5 +1,5 @@
 use super::answer::Answer;
-use super::form::{Change, Field, Form, PROTOCOLS, paxos};
+use super::form::{Field, Form, FormEdit, PROTOCOLS, paxos};
 use super::notation::{self, Mistake};
 use crate::texts::{Key, Lang, Texts};
 use zebu_core::id::ServerId;
@@ -12,7 +12,7 @@ const LOG: Field = Field::Disk(StateField::Log);
 
 fn example(protocol: Protocol) -> Form {
     let mut form = Form { protocol, ..Form::default() };
-    form.change(Change::Example);
+    form.change(FormEdit::Example);
     form
 }
 
@@ -87,8 +87,8 @@ fn in_paxos_only_a_chosen_value_is_certain() {
     assert!(answer.sentence(&texts(&form), &answer.outcomes[0]).ends_with("X is chosen, with number 5."));
     assert_eq!(last_words(&answer).len(), 4);
 
-    form.change(Change::Type(ServerId(4), Field::Disk(StateField::Accepted), "(3, X)".into()));
-    form.change(Change::Protocol(paxos(3)));
+    form.change(FormEdit::Type(ServerId(4), Field::Disk(StateField::Accepted), "(3, X)".into()));
+    form.change(FormEdit::Protocol(paxos(3)));
     assert_eq!(form.read().unwrap().answer().headline(&texts(&form)), "Only X can be chosen.");
 }
 
@@ -109,7 +109,7 @@ fn the_runs_agree_with_the_rules_of_the_papers() {
         let mut dice = Rng::new(seed);
         let mut log = |_| (1..=3).flat_map(|epoch| vec![format!("{epoch} "); dice.below(3) as usize]).collect();
         let mut form = with_logs(protocol, &(0..3 + seed % 3).map(&mut log).collect::<Vec<String>>());
-        form.change(Change::Type(ServerId(1), Field::Disk(StateField::Epoch), (3 + seed % 2).to_string()));
+        form.change(FormEdit::Type(ServerId(1), Field::Disk(StateField::Epoch), (3 + seed % 2).to_string()));
 
         let answer = form.read().unwrap().answer();
         let state = &answer.situation.state;

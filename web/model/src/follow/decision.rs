@@ -1,6 +1,6 @@
 //! The decisions that a student makes in a server's place. The right choice is the one that the core has made.
 
-use super::reaction::{Change, Facts, Reaction};
+use super::reaction::{Consequence, Facts, Reaction};
 use crate::history::driver::Driver;
 use crate::history::event_index::Activity;
 use zebu_core::config::BrokenRule;
@@ -40,20 +40,20 @@ impl Choice {
     }
 }
 
-impl Change {
+impl Consequence {
     /// What the core has chosen, if the picture has all that is needed to choose.
     pub fn choice(&self) -> Option<Choice> {
         Some(match *self {
-            Change::AdoptsVote { .. } => Choice::AdoptVote,
-            Change::KeepsVote { .. } => Choice::KeepVote,
-            Change::Logs { is_acknowledged: true, .. } => Choice::AckNow,
-            Change::Logs { is_acknowledged: false, .. } => Choice::AckAfterDisk,
-            Change::CountsAck { commits: true, .. } => Choice::Commit,
+            Consequence::AdoptsVote { .. } => Choice::AdoptVote,
+            Consequence::KeepsVote { .. } => Choice::KeepVote,
+            Consequence::Logs { is_acknowledged: true, .. } => Choice::AckNow,
+            Consequence::Logs { is_acknowledged: false, .. } => Choice::AckAfterDisk,
+            Consequence::CountsAck { commits: true, .. } => Choice::Commit,
             // With enough ACKs, it waits for something else, such as an earlier write.
-            Change::CountsAck { have, need, .. } if have < need => Choice::Wait,
-            Change::StoresEpoch => Choice::AcceptEpoch,
-            Change::RefusesEpoch => Choice::RefuseEpoch,
-            Change::PlansSync { kind, .. } => Choice::Sync(kind),
+            Consequence::CountsAck { have, need, .. } if have < need => Choice::Wait,
+            Consequence::StoresEpoch => Choice::AcceptEpoch,
+            Consequence::RefusesEpoch => Choice::RefuseEpoch,
+            Consequence::PlansSync { kind, .. } => Choice::Sync(kind),
             _ => return None,
         })
     }
@@ -87,7 +87,7 @@ fn choice_with(rule: BrokenRule, reaction: &Reaction, mut trial: Driver) -> Opti
     };
 
     match facts.change()? {
-        Change::HearsVote => Some(Choice::KeepVote),
+        Consequence::HearsVote => Some(Choice::KeepVote),
         change => change.choice(),
     }
 }

@@ -32,7 +32,7 @@ pub struct Followed {
 
 /// How much of a reaction has been shown.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Progress {
+pub enum Presentation {
     /// Its message has come this share of the way.
     Travelling(f64),
     /// Its message has arrived, and the student has to decide.
@@ -43,7 +43,7 @@ pub enum Progress {
 /// What a picture knows about following.
 #[derive(Clone, Copy, Default)]
 pub struct Focus<'a> {
-    pub shown: Option<(&'a Followed, Progress)>,
+    pub shown: Option<(&'a Followed, Presentation)>,
     /// The server whose place the student has taken.
     pub you: Option<ServerId>,
     /// The rules that an exercise begins with.

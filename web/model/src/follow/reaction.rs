@@ -22,9 +22,9 @@ pub struct Reaction {
     pub moment: u64,
     pub place: Place,
     pub cause: Cause,
-    pub change: Change,
+    pub change: Consequence,
     /// What follows from a vote at once: a majority, or the end of the election.
-    pub sequel: Option<Change>,
+    pub sequel: Option<Consequence>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -37,7 +37,7 @@ pub enum Cause {
 
 /// What has changed.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Change {
+pub enum Consequence {
     Forwards,
     Proposes(Zxid),
     /// It begins to write a proposal to its disk. Only a broken rule sends the ACK at once.
@@ -146,7 +146,7 @@ impl Reaction {
             facts.change().or_else(|| of_disk(sent().map(|sent| sent.meaning())).filter(|_| has_synced))?
         } else {
             let is_told = arrived.is_some() && !history.is_quiet(moment);
-            facts.other().or(is_told.then_some(Change::Receives))?
+            facts.other().or(is_told.then_some(Consequence::Receives))?
         };
 
         let cause = arrived.cloned().map_or(if has_synced { Cause::Disk } else { Cause::Other }, Cause::Message);
@@ -159,7 +159,7 @@ impl Reaction {
     /// Sessions, the steady load of a deployment, and votes that the server has heard since the moment `since`.
     fn is_routine<'a>(&self, has_load: bool, mut recent: impl Iterator<Item = &'a SentMessage>, since: u64) -> bool {
         let arrived = self.message();
-        if let Some(vote) = arrived.filter(|_| self.change == Change::HearsVote && self.sequel.is_none()) {
+        if let Some(vote) = arrived.filter(|_| self.change == Consequence::HearsVote && self.sequel.is_none()) {
             let is_earlier =
                 |other: &SentMessage| other.delivered().is_some_and(|at| (since..self.moment).contains(&at));
             return recent.any(|other| {
@@ -186,12 +186,12 @@ impl Reaction {
             let (_, received) = *receiver.ballots.iter().find(|(voter, _)| Place::Server(*voter) == message.from)?;
             let have = receiver.ballots.iter().filter(|(_, ballot)| *ballot == own).count();
             match message.meaning() == Meaning::Vote(received.leader) {
-                true if received == own => Some(Change::CountsVote { have, need: receiver.quorum }),
-                true if received < own => Some(Change::KeepsVote { received, own }),
+                true if received == own => Some(Consequence::CountsVote { have, need: receiver.quorum }),
+                true if received < own => Some(Consequence::KeepsVote { received, own }),
                 _ => None,
             }
         };
-        let change = if self.change == Change::HearsVote { compared() } else { None };
+        let change = if self.change == Consequence::HearsVote { compared() } else { None };
         Reaction { change: change.unwrap_or(self.change), ..self }
     }
 
@@ -206,7 +206,7 @@ impl Reaction {
 
     /// Several servers can start an election at the same moment.
     pub fn is_at(&self, server: ServerId) -> bool {
-        matches!(&self.change, Change::StartsElection(servers) if servers.contains(&server))
+        matches!(&self.change, Consequence::StartsElection(servers) if servers.contains(&server))
             || self.place == Place::Server(server)
     }
 
@@ -217,31 +217,31 @@ impl Reaction {
     /// The write that it is about.
     pub fn zxid(&self) -> Option<Zxid> {
         match self.change {
-            Change::Proposes(zxid)
-            | Change::Logs { zxid, .. }
-            | Change::Acknowledges(zxid)
-            | Change::CountsAck { zxid, .. }
-            | Change::Applies(zxid)
-            | Change::GetsMissingWrite(zxid) => Some(zxid),
-            Change::IgnoresAck => self.message()?.meaning().zxid(),
+            Consequence::Proposes(zxid)
+            | Consequence::Logs { zxid, .. }
+            | Consequence::Acknowledges(zxid)
+            | Consequence::CountsAck { zxid, .. }
+            | Consequence::Applies(zxid)
+            | Consequence::GetsMissingWrite(zxid) => Some(zxid),
+            Consequence::IgnoresAck => self.message()?.meaning().zxid(),
             _ => None,
         }
     }
 }
 
 /// The end of a sync matters if something has waited for it. `sent` is newest first.
-fn of_disk(mut sent: impl Iterator<Item = Meaning>) -> Option<Change> {
+fn of_disk(mut sent: impl Iterator<Item = Meaning>) -> Option<Consequence> {
     sent.find_map(|meaning| match meaning {
-        Meaning::Ack(zxid) => Some(Change::Acknowledges(zxid)),
-        Meaning::AckHistory => Some(Change::ConfirmsHistory),
-        Meaning::LeaderInfo => Some(Change::AsksForPromises),
+        Meaning::Ack(zxid) => Some(Consequence::Acknowledges(zxid)),
+        Meaning::AckHistory => Some(Consequence::ConfirmsHistory),
+        Meaning::LeaderInfo => Some(Consequence::AsksForPromises),
         _ => None,
     })
 }
 
 impl Facts<'_> {
     /// The events say most. Without one, the message says what the server does with it.
-    pub(super) fn change(&self) -> Option<Change> {
+    pub(super) fn change(&self) -> Option<Consequence> {
         let noted = self.recovery().or_else(|| self.election()).or_else(|| self.write());
         noted.or_else(|| self.arrival()).or_else(|| self.other())
     }
@@ -253,92 +253,94 @@ impl Facts<'_> {
         })
     }
 
-    fn recovery(&self) -> Option<Change> {
+    fn recovery(&self) -> Option<Consequence> {
         self.notes()
             .find_map(|(_, note)| match *note {
                 ProtocolEvent::StoodDown { why: StandDown::StaleLeader }
                     if self.arrived == Some(Meaning::LeaderInfo) =>
                 {
-                    Some(Change::RefusesEpoch)
+                    Some(Consequence::RefusesEpoch)
                 }
-                ProtocolEvent::EpochProposed { epoch, .. } => Some(Change::ChoosesEpoch(epoch)),
-                ProtocolEvent::EpochAccepted { epoch } if self.arrived.is_none() => Some(Change::Promises(epoch)),
+                ProtocolEvent::EpochProposed { epoch, .. } => Some(Consequence::ChoosesEpoch(epoch)),
+                ProtocolEvent::EpochAccepted { epoch } if self.arrived.is_none() => Some(Consequence::Promises(epoch)),
                 ProtocolEvent::SyncPlanned { learner, kind, learner_last: last, committed, .. } => {
-                    Some(Change::PlansSync { learner, kind, last, is_equal: last == committed })
+                    Some(Consequence::PlansSync { learner, kind, last, is_equal: last == committed })
                 }
                 ProtocolEvent::SyncsFromDisk { learner, kind, learner_last: last, .. } => {
-                    Some(Change::PlansSync { learner, kind, last, is_equal: false })
+                    Some(Consequence::PlansSync { learner, kind, last, is_equal: false })
                 }
-                ProtocolEvent::Established { epoch, .. } => Some(Change::IsEstablished(epoch)),
+                ProtocolEvent::Established { epoch, .. } => Some(Consequence::IsEstablished(epoch)),
                 _ => None,
             })
             // A leader may have heard the others before its own election has ended.
-            .filter(|change| !matches!(change, Change::ChoosesEpoch(_)) || self.end_of_election().is_none())
+            .filter(|change| !matches!(change, Consequence::ChoosesEpoch(_)) || self.end_of_election().is_none())
     }
 
-    fn election(&self) -> Option<Change> {
+    fn election(&self) -> Option<Consequence> {
         let starts = |note: &ProtocolEvent| matches!(note, ProtocolEvent::ElectionStarted { vote, .. } if vote.leader != ServerId::NONE);
         let starting: Vec<ServerId> = self.notes().filter(|(_, note)| starts(note)).map(|(server, _)| server).collect();
         if !starting.is_empty() {
-            return Some(Change::StartsElection(starting));
+            return Some(Consequence::StartsElection(starting));
         }
 
         let is_vote = matches!(self.arrived, Some(Meaning::Vote(_)));
         let adopted = self.notes().find_map(|(_, note)| match *note {
             ProtocolEvent::VoteAdopted { vote, over, .. } if over.leader != ServerId::NONE => {
-                Some(Change::AdoptsVote { received: vote, own: over })
+                Some(Consequence::AdoptsVote { received: vote, own: over })
             }
             _ => None,
         });
         adopted.filter(|_| is_vote).or_else(|| self.end_of_election())
     }
 
-    fn end_of_election(&self) -> Option<Change> {
+    fn end_of_election(&self) -> Option<Consequence> {
         self.notes().rev().find_map(|(_, note)| match note {
             ProtocolEvent::Elected { leader, .. } | ProtocolEvent::JoinsLeader { leader, .. } => {
-                Some(Change::Elects(*leader))
+                Some(Consequence::Elects(*leader))
             }
-            ProtocolEvent::QuorumOfVotes { voters, .. } => Some(Change::HasMajority(voters.clone())),
+            ProtocolEvent::QuorumOfVotes { voters, .. } => Some(Consequence::HasMajority(voters.clone())),
             _ => None,
         })
     }
 
-    fn write(&self) -> Option<Change> {
+    fn write(&self) -> Option<Consequence> {
         let is_committed = |zxid| self.notes().any(|(_, note)| *note == ProtocolEvent::Committed { zxid });
         self.notes().find_map(|(_, note)| match *note {
             ProtocolEvent::Proposed { zxid } if matches!(self.arrived, Some(Meaning::Write | Meaning::Request)) => {
-                Some(Change::Proposes(zxid))
+                Some(Consequence::Proposes(zxid))
             }
             ProtocolEvent::Acked { zxid, by, have, need } => {
-                Some(Change::CountsAck { zxid, by, have, need, commits: is_committed(zxid) })
+                Some(Consequence::CountsAck { zxid, by, have, need, commits: is_committed(zxid) })
             }
             ProtocolEvent::Committed { zxid } if self.arrived == Some(Meaning::Commit(zxid)) => {
-                Some(Change::Applies(zxid))
+                Some(Consequence::Applies(zxid))
             }
             _ => None,
         })
     }
 
-    fn arrival(&self) -> Option<Change> {
+    fn arrival(&self) -> Option<Consequence> {
         let sends = |kind| self.sent.contains(&kind);
         let is_serving = self.doing == Some(Activity::Broadcast);
         Some(match self.arrived? {
-            Meaning::Vote(_) if self.doing == Some(Activity::Looking) => Change::HearsVote,
-            Meaning::Write if sends(MessageKind::Request) => Change::Forwards,
-            Meaning::Read if !self.sent.is_empty() => Change::Reads,
+            Meaning::Vote(_) if self.doing == Some(Activity::Looking) => Consequence::HearsVote,
+            Meaning::Write if sends(MessageKind::Request) => Consequence::Forwards,
+            Meaning::Read if !self.sent.is_empty() => Consequence::Reads,
             Meaning::Response => self.answered()?,
-            Meaning::Proposal(zxid) if is_serving => Change::Logs { zxid, is_acknowledged: sends(MessageKind::Ack) },
-            Meaning::Proposal(zxid) => Change::GetsMissingWrite(zxid),
-            Meaning::Ack(_) if is_serving => Change::IgnoresAck,
-            Meaning::FollowerInfo => Change::HearsLastPromise { has_epoch: sends(MessageKind::LeaderInfo) },
-            Meaning::LeaderInfo => Change::StoresEpoch,
-            Meaning::AckEpoch => Change::HearsPromise,
-            Meaning::Sync(kind) => Change::BeginsSync(kind),
-            Meaning::NewLeader => Change::StoresHistory,
-            Meaning::AckHistory if sends(MessageKind::UpToDate) || !is_serving => {
-                Change::HearsConfirmation { admits: is_serving }
+            Meaning::Proposal(zxid) if is_serving => {
+                Consequence::Logs { zxid, is_acknowledged: sends(MessageKind::Ack) }
             }
-            Meaning::UpToDate => Change::Serves,
+            Meaning::Proposal(zxid) => Consequence::GetsMissingWrite(zxid),
+            Meaning::Ack(_) if is_serving => Consequence::IgnoresAck,
+            Meaning::FollowerInfo => Consequence::HearsLastPromise { has_epoch: sends(MessageKind::LeaderInfo) },
+            Meaning::LeaderInfo => Consequence::StoresEpoch,
+            Meaning::AckEpoch => Consequence::HearsPromise,
+            Meaning::Sync(kind) => Consequence::BeginsSync(kind),
+            Meaning::NewLeader => Consequence::StoresHistory,
+            Meaning::AckHistory if sends(MessageKind::UpToDate) || !is_serving => {
+                Consequence::HearsConfirmation { admits: is_serving }
+            }
+            Meaning::UpToDate => Consequence::Serves,
             Meaning::Vote(_)
             | Meaning::Write
             | Meaning::Read
@@ -350,19 +352,19 @@ impl Facts<'_> {
         })
     }
 
-    fn answered(&self) -> Option<Change> {
+    fn answered(&self) -> Option<Consequence> {
         self.events.iter().find_map(|event| match event {
-            TraceEvent::Answered { error, .. } => Some(Change::IsAnswered { has_failed: error.is_some() }),
+            TraceEvent::Answered { error, .. } => Some(Consequence::IsAnswered { has_failed: error.is_some() }),
             _ => None,
         })
     }
 
-    fn other(&self) -> Option<Change> {
+    fn other(&self) -> Option<Consequence> {
         let is_told = |event: &&&TraceEvent| {
             matches!(event, TraceEvent::ProtocolStep { .. } | TraceEvent::WatchFired { .. })
                 || importance(event) == Importance::Highlight
         };
         let event = self.events.iter().filter(is_told).max_by_key(|event| importance(event))?;
-        Some(Change::Other(Box::new((*event).clone())))
+        Some(Consequence::Other(Box::new((*event).clone())))
     }
 }

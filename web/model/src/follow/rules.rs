@@ -1,6 +1,6 @@
 //! The short lists of rules, and the rule to which each of the core's events belongs.
 
-use super::reaction::Change;
+use super::reaction::Consequence;
 use crate::texts::Key;
 use crate::texts::Texts;
 use zebu_core::sim::spec::Protocol;
@@ -81,7 +81,7 @@ impl Topic {
     }
 }
 
-impl Change {
+impl Consequence {
     /// `None` for what isn't a step of ZooKeeper's protocol.
     pub(super) fn topic(&self) -> Option<Topic> {
         self.zookeeper_rule().map(|(topic, _)| topic)
@@ -95,7 +95,7 @@ impl Change {
     /// The number of the rule that has decided.
     pub fn rule(&self) -> Option<usize> {
         match self {
-            Change::Other(event) => match &**event {
+            Consequence::Other(event) => match &**event {
                 TraceEvent::ProtocolStep { what, .. } => Some(rule_of_step(what)),
                 _ => None,
             },
@@ -105,28 +105,39 @@ impl Change {
 
     fn zookeeper_rule(&self) -> Option<(Topic, usize)> {
         Some(match self {
-            Change::Forwards | Change::Proposes(_) => (Topic::Write, 1),
-            Change::Logs { .. } | Change::Acknowledges(_) => (Topic::Write, 2),
-            Change::CountsAck { .. } | Change::IgnoresAck => (Topic::Write, 3),
-            Change::Applies(_) | Change::IsAnswered { has_failed: false } | Change::Reads => (Topic::Write, 4),
-
-            Change::StartsElection(_) => (Topic::Election, 1),
-            Change::AdoptsVote { .. } | Change::KeepsVote { .. } | Change::HearsVote => (Topic::Election, 2),
-            Change::CountsVote { .. } | Change::HasMajority(_) => (Topic::Election, 3),
-            Change::Elects(_) => (Topic::Election, 4),
-
-            Change::HearsLastPromise { .. } | Change::ChoosesEpoch(_) | Change::AsksForPromises => (Topic::Recovery, 1),
-            Change::StoresEpoch | Change::RefusesEpoch | Change::Promises(_) | Change::HearsPromise => {
-                (Topic::Recovery, 2)
+            Consequence::Forwards | Consequence::Proposes(_) => (Topic::Write, 1),
+            Consequence::Logs { .. } | Consequence::Acknowledges(_) => (Topic::Write, 2),
+            Consequence::CountsAck { .. } | Consequence::IgnoresAck => (Topic::Write, 3),
+            Consequence::Applies(_) | Consequence::IsAnswered { has_failed: false } | Consequence::Reads => {
+                (Topic::Write, 4)
             }
-            Change::PlansSync { .. } | Change::BeginsSync(_) | Change::GetsMissingWrite(_) => (Topic::Recovery, 3),
-            Change::StoresHistory
-            | Change::ConfirmsHistory
-            | Change::IsEstablished(_)
-            | Change::HearsConfirmation { .. }
-            | Change::Serves => (Topic::Recovery, 4),
 
-            Change::IsAnswered { has_failed: true } | Change::Receives | Change::Other(_) => return None,
+            Consequence::StartsElection(_) => (Topic::Election, 1),
+            Consequence::AdoptsVote { .. } | Consequence::KeepsVote { .. } | Consequence::HearsVote => {
+                (Topic::Election, 2)
+            }
+            Consequence::CountsVote { .. } | Consequence::HasMajority(_) => (Topic::Election, 3),
+            Consequence::Elects(_) => (Topic::Election, 4),
+
+            Consequence::HearsLastPromise { .. } | Consequence::ChoosesEpoch(_) | Consequence::AsksForPromises => {
+                (Topic::Recovery, 1)
+            }
+            Consequence::StoresEpoch
+            | Consequence::RefusesEpoch
+            | Consequence::Promises(_)
+            | Consequence::HearsPromise => (Topic::Recovery, 2),
+            Consequence::PlansSync { .. } | Consequence::BeginsSync(_) | Consequence::GetsMissingWrite(_) => {
+                (Topic::Recovery, 3)
+            }
+            Consequence::StoresHistory
+            | Consequence::ConfirmsHistory
+            | Consequence::IsEstablished(_)
+            | Consequence::HearsConfirmation { .. }
+            | Consequence::Serves => (Topic::Recovery, 4),
+
+            Consequence::IsAnswered { has_failed: true } | Consequence::Receives | Consequence::Other(_) => {
+                return None;
+            }
         })
     }
 }

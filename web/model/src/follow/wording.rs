@@ -3,7 +3,7 @@
 use super::decision::Choice;
 use super::harm::Harm;
 use super::message::Meaning;
-use super::reaction::{Cause, Change, Reaction};
+use super::reaction::{Cause, Consequence, Reaction};
 use crate::history::messages::SentMessage;
 use crate::texts::messages;
 use crate::texts::{Caption, Key, Texts, capital, captions};
@@ -26,24 +26,31 @@ impl Wording<'_> {
     /// What happens to the server, and what it does then.
     pub fn caption(self, reaction: &Reaction) -> Caption {
         let t = self.texts;
-        let own =
-            if let Change::Other(event) = &reaction.change { captions::caption(t, event, self.quorum()) } else { None };
+        let own = if let Consequence::Other(event) = &reaction.change {
+            captions::caption(t, event, self.quorum())
+        } else {
+            None
+        };
         let cause = match (&reaction.cause, &reaction.change) {
             (Cause::Message(message), _) => self.arrival(message, &reaction.change),
-            (_, Change::Other(_)) => return own.unwrap_or_else(|| captions::before_all(t)),
+            (_, Consequence::Other(_)) => return own.unwrap_or_else(|| captions::before_all(t)),
             (Cause::Disk, _) => t.fill(Key::FollowCauseDisk, &[("s", &name(reaction.place))]),
-            (Cause::Other, Change::StartsElection(servers)) => {
+            (Cause::Other, Consequence::StartsElection(servers)) => {
                 capital(&t.fill(Key::FollowCauseNoLeader, &[("servers", &t.servers(servers)), ("n", &servers.len())]))
             }
-            (Cause::Other, Change::Elects(_)) => t.fill(Key::FollowCauseNoBetterVote, &[("s", &name(reaction.place))]),
-            (Cause::Other, Change::PlansSync { .. }) => t.fill(Key::FollowCauseOwnLog, &[("s", &name(reaction.place))]),
+            (Cause::Other, Consequence::Elects(_)) => {
+                t.fill(Key::FollowCauseNoBetterVote, &[("s", &name(reaction.place))])
+            }
+            (Cause::Other, Consequence::PlansSync { .. }) => {
+                t.fill(Key::FollowCauseOwnLog, &[("s", &name(reaction.place))])
+            }
             (Cause::Other, _) => t.fill(Key::FollowCauseTime, &[("s", &name(reaction.place))]),
         };
 
         let change = own.map_or_else(|| self.change(&reaction.change, reaction.place), |own| own.text);
-        let sequel = reaction.sequel.as_ref().filter(|_| matches!(reaction.change, Change::AdoptsVote { .. }));
+        let sequel = reaction.sequel.as_ref().filter(|_| matches!(reaction.change, Consequence::AdoptsVote { .. }));
         let sequel = sequel.map(|sequel| match sequel {
-            Change::Elects(leader) => t.fill(Key::FollowSequelElects, &[("leader", leader)]),
+            Consequence::Elects(leader) => t.fill(Key::FollowSequelElects, &[("leader", leader)]),
             _ => t.t(Key::FollowSequelMajority),
         });
         Caption { text: cause, why: [change].into_iter().chain(sequel).collect::<Vec<_>>().join(" ") }
@@ -80,14 +87,14 @@ impl Wording<'_> {
         }
     }
 
-    fn arrival(self, sent: &SentMessage, change: &Change) -> String {
+    fn arrival(self, sent: &SentMessage, change: &Consequence) -> String {
         let message = &sent.message;
         let (key, what) = match sent.meaning() {
             Meaning::Write | Meaning::Read => (Key::FollowCauseRequest, self.request(message)),
             _ if matches!(sent.to, Place::Client(_)) => (Key::FollowCauseResponse, String::new()),
             _ if !self.is_zookeeper() => (Key::FollowCauseOther, message.kind.to_string()),
             Meaning::Request => (Key::FollowCauseForwarded, String::new()),
-            Meaning::Proposal(zxid) if matches!(change, Change::GetsMissingWrite(_)) => {
+            Meaning::Proposal(zxid) if matches!(change, Consequence::GetsMissingWrite(_)) => {
                 (Key::FollowCauseMissing, zxid.to_string())
             }
             Meaning::Proposal(zxid) => (Key::FollowCauseProposal, self.write(zxid)),
@@ -106,16 +113,16 @@ impl Wording<'_> {
         self.texts.fill(key, &[("from", &name(sent.from)), ("to", &name(sent.to)), ("what", &what)])
     }
 
-    fn change(self, change: &Change, place: Place) -> String {
+    fn change(self, change: &Consequence, place: Place) -> String {
         let t = self.texts;
         let say = |key, values: &[(&str, &dyn Display)]| t.fill(key, &[values, &[("s", &name(place))]].concat());
         match *change {
-            Change::Forwards => say(Key::FollowForwards, &[]),
-            Change::Proposes(_) => say(Key::FollowProposes, &[]),
-            Change::Logs { is_acknowledged: false, .. } => say(Key::FollowLogs, &[]),
-            Change::Logs { is_acknowledged: true, .. } => say(Key::FollowAcksEarly, &[]),
-            Change::Acknowledges(_) => say(Key::FollowAcks, &[]),
-            Change::CountsAck { by, have, need, commits, .. } => {
+            Consequence::Forwards => say(Key::FollowForwards, &[]),
+            Consequence::Proposes(_) => say(Key::FollowProposes, &[]),
+            Consequence::Logs { is_acknowledged: false, .. } => say(Key::FollowLogs, &[]),
+            Consequence::Logs { is_acknowledged: true, .. } => say(Key::FollowAcksEarly, &[]),
+            Consequence::Acknowledges(_) => say(Key::FollowAcks, &[]),
+            Consequence::CountsAck { by, have, need, commits, .. } => {
                 let key = match commits {
                     true if have < need => Key::FollowCommitsEarly,
                     true => Key::FollowCommits,
@@ -125,37 +132,39 @@ impl Wording<'_> {
                 };
                 say(key, &[("have", &have), ("need", &need)])
             }
-            Change::IgnoresAck => say(Key::FollowIgnoresAck, &[]),
-            Change::Applies(_) => say(Key::FollowApplies, &[]),
-            Change::Reads => say(Key::FollowReads, &[]),
-            Change::IsAnswered { has_failed } => {
+            Consequence::IgnoresAck => say(Key::FollowIgnoresAck, &[]),
+            Consequence::Applies(_) => say(Key::FollowApplies, &[]),
+            Consequence::Reads => say(Key::FollowReads, &[]),
+            Consequence::IsAnswered { has_failed } => {
                 say(if has_failed { Key::FollowRefused } else { Key::FollowAnswered }, &[])
             }
 
-            Change::StartsElection(ref servers) => {
+            Consequence::StartsElection(ref servers) => {
                 say(if servers.len() == 1 { Key::FollowStarts } else { Key::FollowAllStart }, &[])
             }
-            Change::AdoptsVote { received, own } => say(Key::FollowAdopts, &[("why", &self.better(received, own))]),
-            Change::KeepsVote { received, own } => say(Key::FollowKeeps, &[("why", &self.better(own, received))]),
-            Change::CountsVote { have, need } if have < need => {
+            Consequence::AdoptsVote { received, own } => {
+                say(Key::FollowAdopts, &[("why", &self.better(received, own))])
+            }
+            Consequence::KeepsVote { received, own } => say(Key::FollowKeeps, &[("why", &self.better(own, received))]),
+            Consequence::CountsVote { have, need } if have < need => {
                 say(Key::FollowCountsVote, &[("have", &have), ("need", &need)])
             }
-            Change::CountsVote { have, .. } => say(Key::FollowCountsMore, &[("have", &have)]),
-            Change::HearsVote => say(Key::FollowHearsVote, &[]),
-            Change::HasMajority(ref voters) => say(Key::FollowMajority, &[("have", &voters.len())]),
-            Change::Elects(leader) if Place::Server(leader) == place => say(Key::FollowLeads, &[]),
-            Change::Elects(leader) => say(Key::FollowFollows, &[("leader", &leader)]),
+            Consequence::CountsVote { have, .. } => say(Key::FollowCountsMore, &[("have", &have)]),
+            Consequence::HearsVote => say(Key::FollowHearsVote, &[]),
+            Consequence::HasMajority(ref voters) => say(Key::FollowMajority, &[("have", &voters.len())]),
+            Consequence::Elects(leader) if Place::Server(leader) == place => say(Key::FollowLeads, &[]),
+            Consequence::Elects(leader) => say(Key::FollowFollows, &[("leader", &leader)]),
 
-            Change::HearsLastPromise { has_epoch } => {
+            Consequence::HearsLastPromise { has_epoch } => {
                 say(if has_epoch { Key::FollowRepeatsEpoch } else { Key::FollowNotesPromise }, &[])
             }
-            Change::ChoosesEpoch(epoch) => say(Key::FollowChoosesEpoch, &[("epoch", &epoch)]),
-            Change::AsksForPromises => say(Key::FollowAsksPromises, &[]),
-            Change::StoresEpoch => say(Key::FollowStoresEpoch, &[]),
-            Change::RefusesEpoch => say(Key::FollowRefusesEpoch, &[]),
-            Change::Promises(epoch) => say(Key::FollowPromises, &[("epoch", &epoch)]),
-            Change::HearsPromise => say(Key::FollowHearsPromise, &[]),
-            Change::PlansSync { learner, kind, last, is_equal } => {
+            Consequence::ChoosesEpoch(epoch) => say(Key::FollowChoosesEpoch, &[("epoch", &epoch)]),
+            Consequence::AsksForPromises => say(Key::FollowAsksPromises, &[]),
+            Consequence::StoresEpoch => say(Key::FollowStoresEpoch, &[]),
+            Consequence::RefusesEpoch => say(Key::FollowRefusesEpoch, &[]),
+            Consequence::Promises(epoch) => say(Key::FollowPromises, &[("epoch", &epoch)]),
+            Consequence::HearsPromise => say(Key::FollowHearsPromise, &[]),
+            Consequence::PlansSync { learner, kind, last, is_equal } => {
                 let key = match kind {
                     SyncKind::Diff if is_equal => Key::FollowPlansNothing,
                     SyncKind::Diff => Key::FollowPlansDiff,
@@ -164,22 +173,22 @@ impl Wording<'_> {
                 };
                 say(key, &[("learner", &learner), ("last", &last)])
             }
-            Change::BeginsSync(SyncKind::Diff) => say(Key::FollowBeginsDiff, &[]),
-            Change::BeginsSync(SyncKind::Trunc) => say(Key::FollowBeginsTrunc, &[]),
-            Change::BeginsSync(SyncKind::Snap) => say(Key::FollowBeginsSnap, &[]),
-            Change::GetsMissingWrite(_) => say(Key::FollowGetsMissing, &[]),
-            Change::StoresHistory => say(Key::FollowStoresHistory, &[]),
-            Change::ConfirmsHistory => say(Key::FollowConfirms, &[]),
-            Change::IsEstablished(epoch) => say(Key::FollowEstablished, &[("epoch", &epoch)]),
-            Change::HearsConfirmation { admits } => {
+            Consequence::BeginsSync(SyncKind::Diff) => say(Key::FollowBeginsDiff, &[]),
+            Consequence::BeginsSync(SyncKind::Trunc) => say(Key::FollowBeginsTrunc, &[]),
+            Consequence::BeginsSync(SyncKind::Snap) => say(Key::FollowBeginsSnap, &[]),
+            Consequence::GetsMissingWrite(_) => say(Key::FollowGetsMissing, &[]),
+            Consequence::StoresHistory => say(Key::FollowStoresHistory, &[]),
+            Consequence::ConfirmsHistory => say(Key::FollowConfirms, &[]),
+            Consequence::IsEstablished(epoch) => say(Key::FollowEstablished, &[("epoch", &epoch)]),
+            Consequence::HearsConfirmation { admits } => {
                 say(if admits { Key::FollowAdmits } else { Key::FollowAwaitsMore }, &[])
             }
-            Change::Serves => say(Key::FollowServes, &[]),
+            Consequence::Serves => say(Key::FollowServes, &[]),
 
-            Change::Receives | Change::Other(_) if matches!(place, Place::Client(_)) => {
+            Consequence::Receives | Consequence::Other(_) if matches!(place, Place::Client(_)) => {
                 say(Key::FollowClientReceives, &[])
             }
-            Change::Receives | Change::Other(_) => say(Key::FollowReceives, &[]),
+            Consequence::Receives | Consequence::Other(_) => say(Key::FollowReceives, &[]),
         }
     }
 
@@ -223,18 +232,18 @@ impl Wording<'_> {
             |vote: Vote| t.fill(Key::TurnVote, &[("id", &vote.leader), ("epoch", &vote.epoch), ("zxid", &vote.zxid)]);
         let server = self.view.servers.iter().find(|server| Place::Server(server.id) == reaction.place);
         match reaction.change {
-            Change::AdoptsVote { received, own } | Change::KeepsVote { received, own } => {
+            Consequence::AdoptsVote { received, own } | Consequence::KeepsVote { received, own } => {
                 t.fill(Key::TurnAskVote, &[("received", &vote(received)), ("own", &vote(own))])
             }
-            Change::CountsAck { have, .. } => {
+            Consequence::CountsAck { have, .. } => {
                 let voters =
                     self.view.servers.iter().filter(|server| server.kind == zebu_core::config::MemberKind::Participant);
                 t.fill(Key::TurnAskCommit, &[("have", &have), ("all", &voters.count())])
             }
-            Change::StoresEpoch | Change::RefusesEpoch => {
+            Consequence::StoresEpoch | Consequence::RefusesEpoch => {
                 t.fill(Key::TurnAskEpoch, &[("epoch", &server.map(|server| server.accepted).unwrap_or_default())])
             }
-            Change::PlansSync { learner, last, .. } => {
+            Consequence::PlansSync { learner, last, .. } => {
                 let own = server.map_or(Zxid::ZERO, |server| server.logged);
                 t.fill(Key::TurnAskSync, &[("learner", &learner), ("last", &last), ("own", &own)])
             }

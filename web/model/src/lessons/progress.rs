@@ -11,7 +11,7 @@ pub const ANSWERS: &str = "zebu-answers";
 
 /// What a browser remembers.
 #[derive(Debug, Default, PartialEq)]
-pub struct Progress {
+pub struct CourseProgress {
     /// The lessons that were played to their end.
     pub finished: BTreeSet<String>,
     pub solved: BTreeSet<String>,
@@ -32,13 +32,13 @@ pub fn names(stored: Option<String>) -> BTreeSet<String> {
     stored.unwrap_or_default().split_whitespace().map(String::from).collect()
 }
 
-impl Progress {
-    pub fn read(stored: impl Fn(&str) -> Option<String>) -> Progress {
+impl CourseProgress {
+    pub fn read(stored: impl Fn(&str) -> Option<String>) -> CourseProgress {
         let mut options = ViewOptions::default();
         options.take_answers(&stored(ANSWERS).unwrap_or_default());
 
         let answered = options.answers.keys().map(|(lesson, _)| lesson.clone()).collect();
-        Progress { finished: names(stored(FINISHED)), solved: names(stored(SOLVED)), answered }
+        CourseProgress { finished: names(stored(FINISHED)), solved: names(stored(SOLVED)), answered }
     }
 
     pub fn status(&self, entry: &Entry) -> Status {
@@ -76,7 +76,8 @@ mod tests {
         let entries = catalog.entries(["leader-in-minority", "exercise-two-leaders"].into_iter());
         let (lesson, puzzle) = (entries[0], entries[1]);
 
-        let mut progress = Progress { answered: vec![lesson.name.into(), puzzle.name.into()], ..Progress::default() };
+        let mut progress =
+            CourseProgress { answered: vec![lesson.name.into(), puzzle.name.into()], ..CourseProgress::default() };
         assert_eq!([progress.status(lesson), progress.status(puzzle)], [Status::Started; 2]);
 
         progress.answered = vec![lesson.name.into(); lesson.questions];

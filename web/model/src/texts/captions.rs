@@ -219,7 +219,7 @@ fn command_caption(t: &Texts, command: &Command, need: usize) -> Option<Caption>
         Command::Operate { server, what } => {
             (t.fill(Key::EventOperate, &[("s", server)]), diagnosis(t, &what.to_string()))
         }
-        Command::Fault(fault) => faults::words(t, fault),
+        Command::Fault(fault) => faults::caption(t, fault),
     };
     Some(Caption { text, why })
 }

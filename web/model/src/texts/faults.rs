@@ -5,7 +5,7 @@ use crate::texts::{Key, Texts};
 use zebu_core::sim::fault::{Fault, MessageAct, MessageRule, TimerAct};
 
 /// The caption of a fault, and what it means.
-pub fn words(t: &Texts, fault: &Fault) -> (String, String) {
+pub fn caption(t: &Texts, fault: &Fault) -> (String, String) {
     match fault {
         Fault::Unsteady { from, to, jitter_ms, loss_percent, copy_percent } => (
             t.fill(

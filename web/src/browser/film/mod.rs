@@ -4,7 +4,7 @@
 mod video_encoder;
 
 use crate::browser::film::video_encoder::VideoEncoder;
-use crate::browser::{self, files, picture, svg_painter, words};
+use crate::browser::{self, error_message, files, picture, svg_painter};
 use wasm_bindgen::closure::Closure;
 use wasm_bindgen::{JsCast, JsValue};
 use wasm_bindgen_futures::spawn_local;
@@ -117,10 +117,12 @@ impl Film {
 
     /// Playback stands where the next picture is to be taken: of the stage, and of these words.
     pub fn shoot(&mut self, under: &Words) -> Result<(), String> {
-        self.paint(under).map_err(words)?;
+        self.paint(under).map_err(error_message)?;
         let at = self.painted * EACH;
         match &self.encoder {
-            Some(encoder) => encoder.encode(&self.canvas, at, self.painted.is_multiple_of(KEY)).map_err(words)?,
+            Some(encoder) => {
+                encoder.encode(&self.canvas, at, self.painted.is_multiple_of(KEY)).map_err(error_message)?
+            }
             None => {
                 self.busy = true;
                 still(&self.canvas, at, self.news.reform(Taken::Picture))?;
@@ -170,7 +172,7 @@ impl Film {
     pub fn finish(&mut self) -> Result<(), String> {
         self.finishing = true;
         match &self.encoder {
-            Some(encoder) => encoder.finish(self.news.reform(Taken::Finished)).map_err(words),
+            Some(encoder) => encoder.finish(self.news.reform(Taken::Finished)).map_err(error_message),
             None if self.busy => Ok(()),
             None => {
                 self.news.emit(Taken::Finished(Ok(())));
@@ -219,5 +221,7 @@ fn still(canvas: &HtmlCanvasElement, at: u64, done: Callback<Result<Frame, Strin
             done.emit(data.map(|data| Frame { at, key: true, data, colours: None }));
         });
     });
-    canvas.to_blob_with_type_and_encoder_options(taken.unchecked_ref(), "image/webp", &QUALITY.into()).map_err(words)
+    canvas
+        .to_blob_with_type_and_encoder_options(taken.unchecked_ref(), "image/webp", &QUALITY.into())
+        .map_err(error_message)
 }

@@ -1,7 +1,7 @@
 //! The browser's video encoder, which turns the pictures on a canvas into frames of VP8. Not every browser has one, and
 //! none has one on a page that came over plain HTTP from another computer.
 
-use crate::browser::words;
+use crate::browser::error_message;
 use js_sys::{Array, Function, Object, Reflect, Uint8Array};
 use wasm_bindgen::closure::Closure;
 use wasm_bindgen::{JsCast, JsValue};
@@ -48,12 +48,12 @@ impl VideoEncoder {
             let done = done.clone();
             Closure::<dyn FnMut(JsValue, JsValue)>::new(move |chunk: JsValue, about: JsValue| {
                 let frame = read(&chunk).map(|frame| Frame { colours: colours(&about), ..frame });
-                done.emit(frame.map_err(words));
+                done.emit(frame.map_err(error_message));
             })
         };
         let error = {
             let done = done.clone();
-            Closure::<dyn FnMut(JsValue)>::new(move |what: JsValue| done.emit(Err(words(what))))
+            Closure::<dyn FnMut(JsValue)>::new(move |what: JsValue| done.emit(Err(error_message(what))))
         };
         let callbacks = object(&[("output", output.as_ref().clone()), ("error", error.as_ref().clone())]);
         let encoder = Reflect::construct(&encoder, &Array::of1(&callbacks)).ok()?;
@@ -87,9 +87,9 @@ impl VideoEncoder {
     pub fn finish(&self, done: Callback<Result<(), String>>) -> Result<(), JsValue> {
         let flushed: js_sys::Promise = call(&self.encoder, "flush", &Array::new())?.dyn_into()?;
         let failed = done.clone();
-        let well = Closure::once_into_js(move |_: JsValue| done.emit(Ok(())));
-        let ill = Closure::once_into_js(move |what: JsValue| failed.emit(Err(words(what))));
-        call(&flushed, "then", &Array::of2(&well, &ill)).map(|_| ())
+        let on_success = Closure::once_into_js(move |_: JsValue| done.emit(Ok(())));
+        let on_error = Closure::once_into_js(move |what: JsValue| failed.emit(Err(error_message(what))));
+        call(&flushed, "then", &Array::of2(&on_success, &on_error)).map(|_| ())
     }
 }
 

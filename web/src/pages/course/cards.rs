@@ -7,7 +7,7 @@ use zebu_lab_model::action::Action;
 use zebu_lab_model::course::outline::{Chapter, Path};
 use zebu_lab_model::course::page::Page;
 use zebu_lab_model::lessons::catalog::{self, Catalog, Entry};
-use zebu_lab_model::lessons::progress::{Progress, Status};
+use zebu_lab_model::lessons::progress::{CourseProgress, Status};
 use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::{Key, Texts};
 
@@ -16,7 +16,7 @@ pub(super) struct Cards<'a> {
     pub texts: &'a Texts,
     pub send: &'a Dispatch,
     pub catalog: &'a Catalog,
-    pub progress: &'a Progress,
+    pub progress: &'a CourseProgress,
     /// The lesson on the stage.
     pub current: Option<&'a str>,
 }

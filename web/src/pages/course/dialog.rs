@@ -12,7 +12,7 @@ use zebu_lab_model::course::outline::{BEYOND, Path};
 use zebu_lab_model::course::page::Page;
 use zebu_lab_model::explore::questions;
 use zebu_lab_model::lessons::catalog::Catalog;
-use zebu_lab_model::lessons::progress::Progress;
+use zebu_lab_model::lessons::progress::CourseProgress;
 use zebu_lab_model::lessons::search::Index;
 use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::Key;
@@ -42,7 +42,7 @@ pub fn Course(Props { page, query, current, path }: &Props) -> Html {
     let cleared = progress.setter();
     let forget = send.reform(move |_| {
         progress::forget();
-        cleared.set(Progress::default());
+        cleared.set(CourseProgress::default());
         Action::ForgetAnswers
     });
 
@@ -109,7 +109,7 @@ fn teacher_tools(cards: &Cards<'_>, forget: Callback<MouseEvent>) -> Html {
             <label class="btn open-file">
                 { texts.t(Key::CourseOpenFile) }<input type="file" accept=".json,application/json" {onchange}/>
             </label>
-            if *cards.progress != Progress::default() {
+            if *cards.progress != CourseProgress::default() {
                 <details>
                     <summary class="btn ghost">{ texts.t(Key::CourseForget) }</summary>
                     <button type="button" class="btn" onclick={forget}>{ texts.t(Key::CourseForgetConfirm) }</button>

@@ -9,7 +9,7 @@ use std::rc::{Rc, Weak};
 use yew::prelude::*;
 use zebu_lab_model::drawing::Drawing;
 use zebu_lab_model::texts::Lang;
-use zebu_lab_model::thumbnail::Rehearsal;
+use zebu_lab_model::thumbnail::HiddenRun;
 
 /// Milliseconds between two pieces of work.
 const PAUSE: u32 = 4;
@@ -18,7 +18,7 @@ type Subject = (&'static str, Lang);
 
 struct Job {
     subject: Subject,
-    rehearsal: Option<Rehearsal>,
+    run: Option<HiddenRun>,
     /// Gone when the thumbnail has left the page.
     waiting: Weak<UseForceUpdateHandle>,
 }
@@ -42,7 +42,7 @@ pub fn Thumbnail(props: &Props) -> Html {
     let is_missing = drawing.is_none();
     use_effect_with(subject, move |_| {
         if is_missing {
-            enqueue(Job { subject, rehearsal: None, waiting: Rc::downgrade(&waiting) });
+            enqueue(Job { subject, run: None, waiting: Rc::downgrade(&waiting) });
         }
         move || drop(waiting)
     });
@@ -81,13 +81,13 @@ fn work() {
 fn advance(jobs: &mut VecDeque<Job>) -> Option<Job> {
     jobs.retain(|job| job.waiting.strong_count() > 0);
     let job = jobs.front_mut()?;
-    let Some(rehearsal) = &mut job.rehearsal else {
+    let Some(run) = &mut job.run else {
         let (lesson, lang) = job.subject;
-        job.rehearsal = Some(Rehearsal::new(lesson, lang));
+        job.run = Some(HiddenRun::new(lesson, lang));
         return None;
     };
 
-    let drawing = rehearsal.advance()?;
+    let drawing = run.advance()?;
     DRAWINGS.with_borrow_mut(|all| all.push((job.subject, drawing)));
     jobs.pop_front()
 }

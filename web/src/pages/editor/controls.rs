@@ -5,7 +5,7 @@ use std::rc::Rc;
 use yew::prelude::*;
 use zebu_core::scenario::Text;
 use zebu_lab_model::editor::draft::{Field, words};
-use zebu_lab_model::editor::edit::{Change, Edit};
+use zebu_lab_model::editor::edit::{DraftEdit, Edit};
 use zebu_lab_model::texts::{Key, Lang, Texts};
 
 #[derive(Clone, PartialEq)]
@@ -26,8 +26,8 @@ impl Controls {
         }
     }
 
-    pub fn change(&self, key: Key, change: Change) -> Html {
-        self.button("small", key, Edit::Change(change))
+    pub fn change(&self, key: Key, change: DraftEdit) -> Html {
+        self.button("small", key, Edit::Draft(change))
     }
 
     /// A text of the draft, or the text `key` while it is empty.
@@ -48,7 +48,7 @@ impl Controls {
     pub fn inputs(&self, label: &str, hint: &str, field: Field, text: &Text) -> Html {
         let input = |label: String, hint: String, lang: Option<Lang>, value: &str| {
             let oninput =
-                self.send.reform(move |event: InputEvent| Edit::Change(Change::Type(field, lang, value_at(&event))));
+                self.send.reform(move |event: InputEvent| Edit::Draft(DraftEdit::Type(field, lang, value_at(&event))));
             html! { <textarea aria-label={label} placeholder={hint} value={value.to_owned()} {oninput}/> }
         };
         if !self.is_bilingual {

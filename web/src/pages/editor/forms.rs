@@ -7,7 +7,7 @@ use yew::prelude::*;
 use zebu_core::scenario::{Question, Text};
 use zebu_lab_model::action::View;
 use zebu_lab_model::editor::draft::{Draft, Field, Passage};
-use zebu_lab_model::editor::edit::{Change, Edit};
+use zebu_lab_model::editor::edit::{DraftEdit, Edit};
 use zebu_lab_model::lessons::storyboard::view_named;
 use zebu_lab_model::texts::Key;
 
@@ -52,7 +52,7 @@ fn card(controls: &Controls, index: Option<usize>, summary: String, remark: Opti
 }
 
 fn start_form(controls: &Controls, draft: &Draft) -> Html {
-    let onchange = controls.on(Edit::Change(Change::ToggleLanguages));
+    let onchange = controls.on(Edit::Draft(DraftEdit::ToggleLanguages));
     html! {
         <div class="editor-form">
             { controls.field(Key::EditorLessonTitle, Key::EditorLessonTitleHint, Field::Title, &draft.title) }
@@ -60,7 +60,7 @@ fn start_form(controls: &Controls, draft: &Draft) -> Html {
             <label class="editor-row">
                 <input type="checkbox" checked={draft.is_bilingual} {onchange}/>{ controls.texts.t(Key::EditorBilingual) }
             </label>
-            { controls.change(Key::EditorStartHere, Change::StartHere) }
+            { controls.change(Key::EditorStartHere, DraftEdit::StartHere) }
         </div>
     }
 }
@@ -72,11 +72,11 @@ fn passage_form(controls: &Controls, draft: &Draft, passage: &Passage, now: u64)
             { view_list(controls, draft, &passage.view) }
             if let Some(question) = &passage.question { { question_form(controls, question) } }
             <div class="editor-row">
-                if passage.question.is_none() { { controls.change(Key::EditorAddQuestion, Change::AddQuestion) } }
-                { controls.change(Key::EditorDeletePassage, Change::DeletePassage) }
-                if passage.end != now { { controls.change(Key::EditorEndHere, Change::EndHere) } }
-                if !passage.highlight.is_null() { { controls.change(Key::EditorNoHighlight, Change::RemoveHighlight) } }
-                if passage.textbook.is_some() { { controls.change(Key::EditorNoTextbook, Change::RemoveTextbook) } }
+                if passage.question.is_none() { { controls.change(Key::EditorAddQuestion, DraftEdit::AddQuestion) } }
+                { controls.change(Key::EditorDeletePassage, DraftEdit::DeletePassage) }
+                if passage.end != now { { controls.change(Key::EditorEndHere, DraftEdit::EndHere) } }
+                if !passage.highlight.is_null() { { controls.change(Key::EditorNoHighlight, DraftEdit::RemoveHighlight) } }
+                if passage.textbook.is_some() { { controls.change(Key::EditorNoTextbook, DraftEdit::RemoveTextbook) } }
             </div>
         </div>
     }
@@ -88,7 +88,7 @@ fn view_list(controls: &Controls, draft: &Draft, chosen: &str) -> Html {
     let entries = views.map(|view| (view.name().into(), view.title(&controls.texts))).collect();
     let onchange = controls.send.reform(|event: Event| {
         let name = value_at(&event);
-        Edit::Change(Change::View(view_named(&name).unwrap_or_default()))
+        Edit::Draft(DraftEdit::View(view_named(&name).unwrap_or_default()))
     });
 
     html! {
@@ -107,8 +107,8 @@ fn question_form(controls: &Controls, question: &Question) -> Html {
             { for question.choices.iter().enumerate().map(|(index, text)| choice(controls, question, index, text)) }
             { controls.field(Key::EditorBecause, Key::EditorBecauseHint, Field::Because, &question.because) }
             <div class="editor-row">
-                if question.choices.len() < MAX_CHOICES { { controls.change(Key::EditorAddChoice, Change::AddChoice) } }
-                { controls.change(Key::EditorDeleteQuestion, Change::DeleteQuestion) }
+                if question.choices.len() < MAX_CHOICES { { controls.change(Key::EditorAddChoice, DraftEdit::AddChoice) } }
+                { controls.change(Key::EditorDeleteQuestion, DraftEdit::DeleteQuestion) }
             </div>
         </div>
     }
@@ -121,11 +121,11 @@ fn choice(controls: &Controls, question: &Question, index: usize, text: &Text) -
         <div class="editor-choice">
             <label>
                 <input type="radio" name="right-choice" aria-label={is_right} checked={question.answer == index}
-                    onchange={controls.on(Edit::Change(Change::Answer(index)))}/>
+                    onchange={controls.on(Edit::Draft(DraftEdit::Answer(index)))}/>
             </label>
             <div class="editor-field">{ controls.inputs(&name, &name, Field::Choice(index), text) }</div>
             <button type="button" class="btn ghost icon-only" aria-label={delete} disabled={question.choices.len() <= 2}
-                onclick={controls.on(Edit::Change(Change::DeleteChoice(index)))}>{ icons::close() }</button>
+                onclick={controls.on(Edit::Draft(DraftEdit::DeleteChoice(index)))}>{ icons::close() }</button>
         </div>
     }
 }

@@ -11,7 +11,7 @@ use controls::Controls;
 use yew::prelude::*;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::editor::draft::Draft;
-use zebu_lab_model::editor::edit::{Change, Edit};
+use zebu_lab_model::editor::edit::{DraftEdit, Edit};
 use zebu_lab_model::editor::session::{Editor, Screen};
 use zebu_lab_model::editor::storage::Saved;
 use zebu_lab_model::route::Route;
@@ -27,10 +27,12 @@ pub struct Page<'a> {
 /// The selector of what gets the focus after an edit, because the pressed button is gone or typing comes next.
 pub fn focus_after(edit: &Edit) -> Option<&'static str> {
     match edit {
-        Edit::Change(Change::AddPassage(_)) | Edit::Record(..) => Some(".editor-form textarea"),
-        Edit::Change(Change::AddQuestion) => Some(".editor-question textarea"),
-        Edit::Change(Change::AddChoice) => Some(".editor-choice:has(+ label) textarea"),
-        Edit::Change(Change::Type(..) | Change::View(_) | Change::Answer(_) | Change::ToggleLanguages) => None,
+        Edit::Draft(DraftEdit::AddPassage(_)) | Edit::Record(..) => Some(".editor-form textarea"),
+        Edit::Draft(DraftEdit::AddQuestion) => Some(".editor-question textarea"),
+        Edit::Draft(DraftEdit::AddChoice) => Some(".editor-choice:has(+ label) textarea"),
+        Edit::Draft(DraftEdit::Type(..) | DraftEdit::View(_) | DraftEdit::Answer(_) | DraftEdit::ToggleLanguages) => {
+            None
+        }
         Edit::Undo | Edit::Share => None,
         _ => Some(".editor-card.is-open > button, .editor-start"),
     }
@@ -130,7 +132,7 @@ impl<'a> Page<'a> {
 
     fn side(&self, draft: &Draft) -> Html {
         let (controls, now) = (&self.controls, self.state.timeline().moment());
-        let add = Edit::Change(Change::AddPassage(self.state.view_options.view));
+        let add = Edit::Draft(DraftEdit::AddPassage(self.state.view_options.view));
         let hint = match draft.passages.last() {
             None => Key::EditorHintFirst,
             Some(last) if now > last.end => Key::EditorHintBeyond,

@@ -25,7 +25,7 @@ pub struct Props {
 }
 
 /// An event in words; captions tell all but messages.
-fn words(t: &Texts, event: &TraceEvent, need: usize) -> Option<String> {
+fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<String> {
     let message = |key: Key, from, to, kind: MessageKind| {
         t.fill(key, &[("kind", &kind), ("from", &place(t, from)), ("to", &place(t, to))])
     };
@@ -66,7 +66,7 @@ pub fn BranchDiff(Props { found, names, need }: &Props) -> Html {
     let differs = !(a.first.is_empty() && b.first.is_empty());
     let sides = [a, b];
     let first =
-        |side: &Side| side.first.iter().find_map(|e| words(t, e, *need)).unwrap_or_else(|| t.t(Key::BranchesEnds));
+        |side: &Side| side.first.iter().find_map(|e| caption(t, e, *need)).unwrap_or_else(|| t.t(Key::BranchesEnds));
     let go = |side: &Side, moment: u64, key: Key| {
         let label = t.fill(key, &[("n", &moment), ("line", &side.branch)]);
         html! { <Button class="small" label={label} action={Action::Time(TimeAction::Go(side.branch, moment))}>

@@ -21,7 +21,7 @@ pub(super) fn interruption_card(t: &Texts, situation: &str) -> Html {
 /// A scenario file has failed by itself. The reason is for its author, so it is folded away.
 pub(super) fn failure_remark(t: &Texts, reason: &str) -> Html {
     html! {
-        <details class="outcome ill">
+        <details class="outcome is-broken">
             <summary>{ t.t(Key::InterruptionFailed) }</summary>
             { reason }
         </details>

@@ -14,7 +14,7 @@ use zebu_protocol::id::{ServerId, Zxid};
 
 /// What a leader knows about the log of another server.
 #[derive(Clone, Copy, Debug, Serialize)]
-pub(super) struct Progress {
+pub(super) struct FollowerLog {
     /// The number of entries that it need not be sent (the paper's `nextIndex` − 1).
     sent: usize,
     /// The number of entries that it has for certain (`matchIndex`).
@@ -26,14 +26,14 @@ pub(super) struct Progress {
 /// What a server knows as long as it leads.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Leadership {
-    pub others: BTreeMap<ServerId, Progress>,
+    pub others: BTreeMap<ServerId, FollowerLog>,
     /// The number of entries that were reported as not committed although a majority has them.
     held_back: usize,
 }
 
 impl Leadership {
     pub fn new(others: impl Iterator<Item = ServerId>, sent: usize) -> Leadership {
-        let progress = Progress { sent, matched: 0, probing: true };
+        let progress = FollowerLog { sent, matched: 0, probing: true };
         Leadership { others: others.map(|id| (id, progress)).collect(), held_back: 0 }
     }
 

@@ -8,10 +8,10 @@ use zebu_core::typed::trace::TraceEvent;
 const SETTLED: u64 = 40_000;
 
 /// How much faster that wait is played.
-const HASTE: f64 = 12.0;
+const SPEED_UP: f64 = 12.0;
 
 /// How much faster the run is played while a goal only has to last.
-const HASTE_WHILE_HOLDING: f64 = 4.0;
+const SPEED_UP_WHILE_HOLDING: f64 = 4.0;
 
 /// The seconds to the next event, if messages usually take `flow` and the last event stays for `held`.
 pub(super) fn seconds(timeline: &Timeline, flow: f64, held: f64) -> f64 {
@@ -20,8 +20,8 @@ pub(super) fn seconds(timeline: &Timeline, flow: f64, held: f64) -> f64 {
     let is_settled = last.is_some_and(|entry| now.0.saturating_sub(entry.at.0) > SETTLED);
     let is_holding = referee.verdict == Verdict::Open && referee.progress(now).is_some();
 
-    let seconds = held.max(if is_settled { flow / HASTE } else { flow });
-    if is_holding { seconds / HASTE_WHILE_HOLDING } else { seconds }
+    let seconds = held.max(if is_settled { flow / SPEED_UP } else { flow });
+    if is_holding { seconds / SPEED_UP_WHILE_HOLDING } else { seconds }
 }
 
 /// Playback stops at a verdict, and when a request has succeeded, because the next move may be due then. A replay goes

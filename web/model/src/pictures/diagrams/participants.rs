@@ -51,7 +51,7 @@ impl Mark {
 
 /// How far one server has come in a transaction.
 #[derive(Default)]
-struct Progress {
+struct Marks {
     vote: Option<Mark>,
     pre_commit: Option<Mark>,
     decision: Option<Mark>,
@@ -124,8 +124,8 @@ fn transactions<'a>(scene: &Scene<'a>) -> Vec<Transaction<'a>> {
 }
 
 impl Transaction<'_> {
-    fn progress(&self, server: &ServerView) -> Progress {
-        let mut progress = Progress::default();
+    fn progress(&self, server: &ServerView) -> Marks {
+        let mut progress = Marks::default();
 
         for (_, step) in self.steps.iter().filter(|(at, _)| *at == server.id) {
             match step.kind {
@@ -161,7 +161,7 @@ impl Transaction<'_> {
 
     /// The phases of a server from left to right. Without room, only the last one that it has reached.
     fn track(&self, sheet: &Sheet<'_>, server: &ServerView, area: Area, phases: usize) -> Group {
-        let Progress { vote, pre_commit, decision, source } = self.progress(server);
+        let Marks { vote, pre_commit, decision, source } = self.progress(server);
         let (texts, gap) = (sheet.scene.texts, sheet.size * 0.7);
         let marks = if !sheet.fits(&texts.t(Key::CommitPreCommit), area.width() / phases as f64 - gap * 1.3) {
             vec![decision.filter(|mark| *mark != Mark::Undecided).or(pre_commit).or(vote)]

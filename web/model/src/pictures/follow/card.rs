@@ -5,7 +5,7 @@ use super::Canvas;
 use crate::action::{Action, Target};
 use crate::drawing::parts::{self, EntryState};
 use crate::drawing::{Anchor, Group, point, text};
-use crate::follow::reaction::{Cause, Change};
+use crate::follow::reaction::{Cause, Consequence};
 use crate::follow::rules::Topic;
 use crate::geometry::{Area, Point};
 use crate::pictures::colours::{candidate_class, epoch_class};
@@ -160,7 +160,8 @@ impl Canvas<'_> {
         let (name, value, has_changed) = match (self.topic, &server.protocol) {
             (Topic::Election, _) => return Group::new("memory", ""),
             (Topic::Recovery, _) => {
-                let changes = |change: &Change| matches!(change, Change::ChoosesEpoch(_) | Change::StoresEpoch);
+                let changes =
+                    |change: &Consequence| matches!(change, Consequence::ChoosesEpoch(_) | Consequence::StoresEpoch);
                 (
                     String::new(),
                     t.fill(Key::FollowCardPromised, &[("n", &server.accepted)]),
@@ -171,8 +172,9 @@ impl Canvas<'_> {
                 (String::new(), protocols::stage(t, protocol), false)
             }
             (_, protocol) => {
-                let applies =
-                    |change: &Change| matches!(change, Change::Applies(_) | Change::CountsAck { commits: true, .. });
+                let applies = |change: &Consequence| {
+                    matches!(change, Consequence::Applies(_) | Consequence::CountsAck { commits: true, .. })
+                };
                 (
                     t.t(if protocol.is_some() { Key::FollowCardData } else { Key::FollowCardTree }),
                     self.value(server),
@@ -193,7 +195,7 @@ impl Canvas<'_> {
         memory
     }
 
-    fn has_done(&self, server: &ServerView, holds: impl Fn(&Change) -> bool) -> bool {
+    fn has_done(&self, server: &ServerView, holds: impl Fn(&Consequence) -> bool) -> bool {
         self.done().is_some_and(|reaction| reaction.place == Place::Server(server.id) && holds(&reaction.change))
     }
 

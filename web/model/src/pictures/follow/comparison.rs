@@ -2,8 +2,8 @@
 
 use super::Canvas;
 use crate::drawing::{Anchor, Group, parts, point, text};
-use crate::follow::Progress;
-use crate::follow::reaction::Change;
+use crate::follow::Presentation;
+use crate::follow::reaction::Consequence;
 use crate::geometry::{Area, Point};
 use crate::pictures::colours::candidate_class;
 use crate::pictures::servers::islands::is_voter;
@@ -28,7 +28,8 @@ impl Canvas<'_> {
     /// Its room is kept while the message travels, so that the message doesn't have to move aside.
     pub(super) fn comparison(&mut self) -> Option<Group> {
         let (followed, progress) = self.followed()?;
-        let (Change::AdoptsVote { received, own } | Change::KeepsVote { received, own }) = followed.reaction.change
+        let (Consequence::AdoptsVote { received, own } | Consequence::KeepsVote { received, own }) =
+            followed.reaction.change
         else {
             return None;
         };
@@ -38,7 +39,7 @@ impl Canvas<'_> {
         let way = self.layout.ends(followed.reaction.origin(), followed.reaction.place)?;
         let clear = places.clone().filter(|area| !area.is_crossed(way.0, way.1));
         let area = self.taken.take(clear.chain(places))?;
-        if matches!(progress, Progress::Travelling(_)) {
+        if matches!(progress, Presentation::Travelling(_)) {
             return None;
         }
 
@@ -46,7 +47,7 @@ impl Canvas<'_> {
         let start = area.nearest(card.middle());
         group.line("ink-line", &[start, card.nearest(start)]);
         group.rect("follow-bubble", area, size * 0.6);
-        self.votes(&mut group, area, [received, own], progress == Progress::Done);
+        self.votes(&mut group, area, [received, own], progress == Presentation::Done);
         Some(group)
     }
 
@@ -124,11 +125,11 @@ impl Canvas<'_> {
     fn acknowledged(&self) -> Option<(Key, ServerId, Vec<ServerId>)> {
         let (followed, progress) = self.followed()?;
         let write = followed.reactions().filter_map(|reaction| reaction.zxid()).last()?;
-        let has_arrived = !matches!(progress, Progress::Travelling(_));
+        let has_arrived = !matches!(progress, Presentation::Travelling(_));
         let acks =
             followed.trail.iter().chain(has_arrived.then_some(&followed.reaction)).filter_map(|reaction| {
                 match (&reaction.change, reaction.place) {
-                    (Change::CountsAck { zxid, by, have, .. }, Place::Server(leader)) if *zxid == write => {
+                    (Consequence::CountsAck { zxid, by, have, .. }, Place::Server(leader)) if *zxid == write => {
                         Some((leader, *by, *have))
                     }
                     _ => None,
@@ -142,9 +143,9 @@ impl Canvas<'_> {
     }
 
     fn agreeing(&self) -> Option<(Key, ServerId, Vec<ServerId>)> {
-        let reaction = self
-            .done()
-            .filter(|reaction| matches!(reaction.change, Change::CountsVote { .. } | Change::HasMajority(_)))?;
+        let reaction = self.done().filter(|reaction| {
+            matches!(reaction.change, Consequence::CountsVote { .. } | Consequence::HasMajority(_))
+        })?;
         let server = self.scene.view.servers.iter().find(|server| Place::Server(server.id) == reaction.place)?;
         let voters = server.ballots.iter().filter(|(_, ballot)| Some(*ballot) == server.vote).map(|(voter, _)| *voter);
         Some((Key::FollowMeterVotes, server.id, voters.collect()))

@@ -2,7 +2,7 @@
 
 use super::Canvas;
 use crate::drawing::{Anchor, Group, parts, text};
-use crate::follow::Progress;
+use crate::follow::Presentation;
 use crate::follow::message::Meaning;
 use crate::follow::rules::Topic;
 use crate::geometry::{Area, Point};
@@ -22,7 +22,7 @@ const ARRIVED: [f64; 7] = [0.7, 0.64, 0.58, 0.52, 0.46, 0.4, 0.76];
 const WAITING: [f64; 5] = [0.24, 0.3, 0.36, 0.42, 0.5];
 
 impl<'a> Canvas<'a> {
-    fn message(&self) -> Option<(&'a SentMessage, Progress)> {
+    fn message(&self) -> Option<(&'a SentMessage, Presentation)> {
         self.followed().and_then(|(followed, progress)| Some((followed.reaction.message()?, progress)))
     }
 
@@ -47,7 +47,8 @@ impl<'a> Canvas<'a> {
 
         let rest = self.rest((from, to), &ARRIVED, &label, size);
         let end = rest.unwrap_or(from.towards(to, ARRIVED[0]));
-        let share = if let Progress::Travelling(share) = progress { share * share * (3.0 - 2.0 * share) } else { 1.0 };
+        let share =
+            if let Presentation::Travelling(share) = progress { share * share * (3.0 - 2.0 * share) } else { 1.0 };
         let at = from.towards(to, WAITING[0]).towards(end, share);
         Some((pill(message.id, at, rest.map(|_| &*label), size).class(self.colour(meaning)), rest.is_some()))
     }

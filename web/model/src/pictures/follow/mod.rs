@@ -14,7 +14,7 @@ use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::follow::reaction::Reaction;
 use crate::follow::rules::Topic;
 use crate::follow::wording::Wording;
-use crate::follow::{Followed, Progress};
+use crate::follow::{Followed, Presentation};
 use crate::geometry::{Area, Taken};
 use crate::pictures::Scene;
 use crate::pictures::servers::islands::is_cut;
@@ -68,13 +68,13 @@ pub fn draw(scene: &Scene<'_>) -> Group {
 }
 
 impl<'a> Canvas<'a> {
-    fn followed(&self) -> Option<(&'a Followed, Progress)> {
+    fn followed(&self) -> Option<(&'a Followed, Presentation)> {
         self.scene.focus.shown
     }
 
     /// The reaction, once its change may be shown.
     fn done(&self) -> Option<&'a Reaction> {
-        self.followed().filter(|(_, progress)| *progress == Progress::Done).map(|(followed, _)| &followed.reaction)
+        self.followed().filter(|(_, progress)| *progress == Presentation::Done).map(|(followed, _)| &followed.reaction)
     }
 
     fn wording(&self) -> Wording<'a> {

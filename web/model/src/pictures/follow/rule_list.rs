@@ -2,7 +2,7 @@
 
 use super::Canvas;
 use crate::drawing::{Anchor, Group, point, text};
-use crate::follow::Progress;
+use crate::follow::Presentation;
 use crate::follow::rules::RULES;
 use crate::geometry::Area;
 
@@ -19,10 +19,10 @@ impl Canvas<'_> {
         let Some((followed, progress)) = self.followed() else { return Vec::new() };
         let (change, sequel) = (Some(&followed.reaction.change), followed.reaction.sequel.as_ref());
         let changes = match progress {
-            Progress::Travelling(_) | Progress::Asking => [None, None],
-            Progress::Done => [change, sequel],
+            Presentation::Travelling(_) | Presentation::Asking => [None, None],
+            Presentation::Done => [change, sequel],
         };
-        let is_listed = |change: &&crate::follow::reaction::Change| change.is_of(self.topic);
+        let is_listed = |change: &&crate::follow::reaction::Consequence| change.is_of(self.topic);
         changes.into_iter().flatten().filter(is_listed).filter_map(|change| change.rule()).collect()
     }
 

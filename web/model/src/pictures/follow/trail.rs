@@ -2,7 +2,7 @@
 
 use super::Canvas;
 use crate::drawing::{Anchor, Group, parts, point, text};
-use crate::follow::Progress;
+use crate::follow::Presentation;
 use crate::follow::reaction::{Cause, Reaction};
 use crate::follow::wording::name;
 use crate::geometry::{Area, Point};
@@ -86,8 +86,11 @@ impl Canvas<'_> {
         match &reaction.cause {
             Cause::Message(message) => {
                 let start = grid.at(message.from, message.sent)?;
-                let share =
-                    if let (Progress::Travelling(share), true) = (progress, is_last) { share.max(0.05) } else { 1.0 };
+                let share = if let (Presentation::Travelling(share), true) = (progress, is_last) {
+                    share.max(0.05)
+                } else {
+                    1.0
+                };
                 step.line("", &[start, start.towards(end, share)]);
                 parts::arrowhead(&mut step, "", start, start.towards(end, share), size * 0.4);
             }

@@ -224,7 +224,7 @@ impl Sprite {
 
 /// What the painter has to change before the next frame.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Change {
+pub enum SpriteUpdate {
     /// Draw this sprite anew in this slot.
     Show(usize, Sprite),
     /// Nothing is in this slot any more.
@@ -266,7 +266,7 @@ impl Layer {
     }
 
     /// Takes over what is under way at `now`. With `settled` (a jump in time), what has gone disappears at once.
-    pub fn update(&mut self, flights: &[Labelled], now: Instant, stage: &Stage, settled: bool) -> Vec<Change> {
+    pub fn update(&mut self, flights: &[Labelled], now: Instant, stage: &Stage, settled: bool) -> Vec<SpriteUpdate> {
         self.taken = stage.taken.clone();
         let mut changes = Vec::new();
         let named = flights.iter().filter(|labelled| labelled.name.is_some()).count();
@@ -287,7 +287,7 @@ impl Layer {
         for (id, slot) in gone {
             self.sprites.remove(&id);
             self.free.insert(slot);
-            changes.push(Change::Hide(slot));
+            changes.push(SpriteUpdate::Hide(slot));
         }
         let density = Density::of(named, self.too_fast);
         let rewrite = (density, stage.shows_zxids) != (self.density, self.shows_zxids);
@@ -337,7 +337,7 @@ impl Layer {
                 Some((_, old)) if *old == sprite => {}
                 Some((slot, old)) => {
                     *old = sprite.clone();
-                    changes.push(Change::Show(*slot, sprite));
+                    changes.push(SpriteUpdate::Show(*slot, sprite));
                 }
                 None => {
                     let slot = self.free.pop_first().unwrap_or_else(|| {
@@ -345,7 +345,7 @@ impl Layer {
                         self.slots - 1
                     });
                     self.sprites.insert(flight.id, (slot, sprite.clone()));
-                    changes.push(Change::Show(slot, sprite));
+                    changes.push(SpriteUpdate::Show(slot, sprite));
                 }
             }
         }
@@ -604,7 +604,7 @@ mod tests {
         assert_eq!(layer.advance(ENTRY), [0]);
         let (view, stage) = with(vec![flight(2, 3, 1, 2100, 3000)], 2100);
         assert!(
-            matches!(&layer.update(&labelled(&view.flights), view.at, &stage, false)[..], [Change::Show(0, s)] if s.id == 2)
+            matches!(&layer.update(&labelled(&view.flights), view.at, &stage, false)[..], [SpriteUpdate::Show(0, s)] if s.id == 2)
         );
         assert_eq!(layer.slots(), 1);
     }
@@ -661,7 +661,7 @@ mod tests {
         let mut layer = Layer::default();
         layer.update(&labelled(&view.flights), view.at, &stage, false);
         let (after, stage) = with(vec![], 2000);
-        assert_eq!(layer.update(&labelled(&after.flights), after.at, &stage, true), [Change::Hide(0)]);
+        assert_eq!(layer.update(&labelled(&after.flights), after.at, &stage, true), [SpriteUpdate::Hide(0)]);
         assert_eq!(poses(&layer, 2000.0), []);
     }
 

@@ -12,7 +12,7 @@ use crate::follow::harm::Harm;
 use crate::follow::reaction::Reaction;
 use crate::follow::rules::Topic;
 use crate::follow::wording::Wording;
-use crate::follow::{Focus, Followed, Progress};
+use crate::follow::{Focus, Followed, Presentation};
 use crate::history::playback::pace;
 use crate::history::timeline::Timeline;
 use crate::state::effect::Effect;
@@ -57,7 +57,7 @@ fn position_in(timeline: &Timeline) -> Position {
 
 struct Shown {
     followed: Followed,
-    progress: Progress,
+    progress: Presentation,
     /// Seconds since it is done.
     seconds: f64,
     answer: Option<Answer>,
@@ -82,7 +82,7 @@ struct Detour {
 }
 
 impl Shown {
-    fn new(followed: Followed, progress: Progress) -> Shown {
+    fn new(followed: Followed, progress: Presentation) -> Shown {
         Shown { followed, progress, seconds: 0.0, answer: None }
     }
 
@@ -105,13 +105,13 @@ impl Following {
         Focus { shown, you: viewpoint.you(playback), first_topic: is_recovery.then_some(Topic::Recovery) }
     }
 
-    fn progress(&self) -> Option<Progress> {
+    fn progress(&self) -> Option<Presentation> {
         self.shown.as_ref().map(|shown| shown.progress)
     }
 
     /// Whether a message is on its way, or waits for the student.
     pub(super) fn awaits_reaction(&self) -> bool {
-        self.progress().is_some_and(|progress| progress != Progress::Done)
+        self.progress().is_some_and(|progress| progress != Presentation::Done)
     }
 
     /// How many first answers were right, and how many there were.
@@ -149,9 +149,9 @@ impl Following {
     /// Lets the message arrive, or sends the next one.
     pub(super) fn next_reaction(&mut self, playback: &mut Playback, viewpoint: Viewpoint<'_>) -> Vec<Effect> {
         match self.progress() {
-            Some(Progress::Travelling(_)) => self.arrive_at_receiver(playback, viewpoint),
-            Some(Progress::Asking) => self.react(playback, None),
-            Some(Progress::Done) | None => match self.show_more_harm(&mut playback.timeline) {
+            Some(Presentation::Travelling(_)) => self.arrive_at_receiver(playback, viewpoint),
+            Some(Presentation::Asking) => self.react(playback, None),
+            Some(Presentation::Done) | None => match self.show_more_harm(&mut playback.timeline) {
                 Some(effects) => effects,
                 None => self.look_for_reaction(playback, viewpoint),
             },
@@ -169,7 +169,7 @@ impl Following {
             let moment = playback.timeline.moment();
             if let Some(reaction) = viewpoint.reaction_at(playback, moment) {
                 let followed = viewpoint.followed(playback, reaction);
-                return self.show_before(&mut playback.timeline, followed, Progress::Travelling(0.0));
+                return self.show_before(&mut playback.timeline, followed, Presentation::Travelling(0.0));
             }
             if happened.moved.starts_step || playback.timeline.driver().outcome().is_some() != was_over {
                 return stop(&playback.timeline);
@@ -181,7 +181,7 @@ impl Following {
         effects
     }
 
-    fn show_before(&mut self, timeline: &mut Timeline, followed: Followed, progress: Progress) -> Vec<Effect> {
+    fn show_before(&mut self, timeline: &mut Timeline, followed: Followed, progress: Presentation) -> Vec<Effect> {
         timeline.seek(followed.reaction.moment.saturating_sub(1));
         self.present(timeline, Shown::new(followed, progress))
     }
@@ -197,7 +197,7 @@ impl Following {
         let has_decision = self.right_choice(playback, viewpoint).is_some();
         match &mut self.shown {
             Some(shown) if has_decision => {
-                shown.progress = Progress::Asking;
+                shown.progress = Presentation::Asking;
                 vec![Effect::Pause]
             }
             _ => self.react(playback, None),
@@ -209,7 +209,7 @@ impl Following {
         let Some(shown) = self.shown.take() else { return Vec::new() };
         let ends_passage = playback.timeline.step().is_some_and(|happened| happened.moved.starts_step);
         self.pauses_at = (ends_passage && playback.player.is_playing()).then(|| playback.timeline.moment());
-        self.present(&playback.timeline, Shown { progress: Progress::Done, answer, ..shown })
+        self.present(&playback.timeline, Shown { progress: Presentation::Done, answer, ..shown })
     }
 
     /// Goes to the reaction before, within this passage. `None` if there is none.
@@ -260,7 +260,7 @@ impl Following {
         timeline.abandon_for(branch);
 
         let mut effects = vec![Effect::Pause];
-        effects.extend(self.show_before(timeline, followed, Progress::Asking));
+        effects.extend(self.show_before(timeline, followed, Presentation::Asking));
         Some(effects)
     }
 
@@ -278,7 +278,7 @@ impl Following {
         let hold = caption.map_or(0.0, |caption| pace::reading([caption.text.as_str(), &caption.why]));
 
         let is_read = match &mut self.shown {
-            Some(Shown { progress: Progress::Travelling(share), followed, .. }) => {
+            Some(Shown { progress: Presentation::Travelling(share), followed, .. }) => {
                 *share += seconds / if followed.reaction.message().is_some() { FLIGHT } else { MOMENT };
                 return Some(if *share >= 1.0 { self.arrive_at_receiver(playback, viewpoint) } else { Vec::new() });
             }
@@ -298,7 +298,7 @@ impl Following {
 
     /// Lets a travelling message arrive at once.
     pub(super) fn skip_travel(&mut self, playback: &mut Playback, viewpoint: Viewpoint<'_>) -> Vec<Effect> {
-        if matches!(self.progress(), Some(Progress::Travelling(_))) {
+        if matches!(self.progress(), Some(Presentation::Travelling(_))) {
             self.arrive_at_receiver(playback, viewpoint)
         } else {
             Vec::new()
@@ -313,7 +313,7 @@ impl Following {
         }
 
         let reaction = if viewpoint.is_following() { last_reaction(playback, viewpoint) } else { None };
-        self.shown = reaction.map(|reaction| Shown::new(viewpoint.followed(playback, reaction), Progress::Done));
+        self.shown = reaction.map(|reaction| Shown::new(viewpoint.followed(playback, reaction), Presentation::Done));
         self.position = position;
     }
 }

@@ -3,7 +3,7 @@
 use crate::action::View;
 use crate::action::view_options::ViewOptions;
 use crate::follow::Followed;
-use crate::follow::reaction::{Change, Reaction};
+use crate::follow::reaction::{Consequence, Reaction};
 use crate::follow::wording::Wording;
 use crate::state::mode::Mode;
 use crate::state::playback::Playback;
@@ -59,7 +59,7 @@ impl<'a> Viewpoint<'a> {
         let concerns = |reaction: &Reaction, you: ServerId| {
             reaction.is_at(you)
                 || matches!(reaction.place, Place::Client(_))
-                || matches!(reaction.change, Change::Other(_))
+                || matches!(reaction.change, Consequence::Other(_))
         };
         let reaction = Reaction::at(&playback.timeline, moment)?;
         self.you(playback).is_none_or(|you| concerns(&reaction, you)).then_some(reaction)

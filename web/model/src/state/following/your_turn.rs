@@ -4,7 +4,7 @@ use super::{Answer, Detour, Following, Shown};
 use crate::follow::decision::{Choice, rule_behind};
 use crate::follow::harm::Harm;
 use crate::follow::reaction::Reaction;
-use crate::follow::{Followed, Progress};
+use crate::follow::{Followed, Presentation};
 use crate::state::effect::Effect;
 use crate::state::following::viewpoint::Viewpoint;
 use crate::state::playback::Playback;
@@ -39,7 +39,7 @@ impl Following {
         let reaction = &shown.followed.reaction;
 
         let (question, state) = match &shown.answer {
-            None if shown.progress != Progress::Asking => return None,
+            None if shown.progress != Presentation::Asking => return None,
             None => {
                 let choices = self.right_choice(playback, viewpoint)?.all_like();
                 let choices = choices.iter().map(|choice| (*choice, wording.choice(*choice))).collect();
@@ -65,7 +65,7 @@ impl Following {
         viewpoint: Viewpoint<'_>,
         chosen: Choice,
     ) -> Option<Vec<Effect>> {
-        let followed = self.shown.as_ref().filter(|shown| shown.progress == Progress::Asking)?.followed.clone();
+        let followed = self.shown.as_ref().filter(|shown| shown.progress == Presentation::Asking)?.followed.clone();
         let right = self.right_choice(playback, viewpoint)?;
         self.score.entry(followed.reaction.moment).or_insert(chosen == right);
 
@@ -84,6 +84,6 @@ impl Following {
         let wrong = Reaction::at(&playback.timeline, followed.reaction.moment);
         let shown = Followed { reaction: wrong.unwrap_or_else(|| followed.reaction.clone()), ..followed.clone() };
         let answer = Answer { detour: Some(Detour { harm, branch, followed }), ..answer };
-        Some(self.present(&playback.timeline, Shown { answer: Some(answer), ..Shown::new(shown, Progress::Done) }))
+        Some(self.present(&playback.timeline, Shown { answer: Some(answer), ..Shown::new(shown, Presentation::Done) }))
     }
 }

@@ -37,8 +37,8 @@ pub fn Checks(Props { checks, diverged, moments }: &Props) -> Html {
     let chip = |c: &CheckView| {
         let known = rule(c);
         let tla = known.and_then(Rule::tla);
-        let ill = c.broken.is_some();
-        let state = if ill { t.t(Key::ChecksIll) } else { t.t(Key::ChecksWell) };
+        let is_violated = c.broken.is_some();
+        let state = if is_violated { t.t(Key::ChecksViolated) } else { t.t(Key::ChecksHolds) };
         let text = invariants::title(t, &c.name);
         // The chip shows the name in the specification, then its meaning.
         let (name, title) = match tla {
@@ -46,7 +46,7 @@ pub fn Checks(Props { checks, diverged, moments }: &Props) -> Html {
             None => (text, state.clone()),
         };
         html! {
-            <li class={classes!("chip", if ill { "ill" } else { "well" })} data-check={c.name.clone()} {title}>
+            <li class={classes!("chip", if is_violated { "is-broken" } else { "is-ok" })} data-check={c.name.clone()} {title}>
                 { name }<span class="sr">{ " " }{ state }</span>
             </li>
         }

@@ -138,7 +138,7 @@ fn client(t: &Texts, c: &ClientView, left: &[(SessionId, u64, u64)], recipes: bo
             <div class="client-head">
                 <b>{ c.id.to_string() }</b>
                 <span>{ place }</span>
-                <span class={classes!("client-state", (c.connected && !c.paused).then_some("well"))}>{ state }</span>
+                <span class={classes!("client-state", (c.connected && !c.paused).then_some("is-ok"))}>{ state }</span>
                 if !c.ended {
                     if recipes { { fault_buttons(t, c) } }
                     <Button class="tiny" label={t.fill(Key::ClientClose, &[("id", &c.id)])}
