@@ -268,7 +268,11 @@ impl PaperZab {
 
     fn propose(&mut self, origin: ServerId, request_id: RequestId, write: Write, out: &mut Output<'_>) {
         let State::Leading(leadership) = &mut self.state else { return };
-        let Some(epoch) = leadership.epoch.filter(|_| leadership.established) else { return };
+        if !leadership.established {
+            return;
+        }
+
+        let Some(epoch) = leadership.epoch else { return };
         leadership.counter += 1;
         let txn = ZabTxn { zxid: Zxid::new(epoch, leadership.counter), write, origin, request_id };
         out.step(StepKind::ProposesTxn, txn.zxid, txn.write.step_value(), &[]);
@@ -471,8 +475,10 @@ impl Machine for PaperZab {
             })
             .collect();
         let mut outstanding = Vec::new();
-        if let State::Leading(r) = &self.state {
-            for t in self.disk.history.get(self.delivered..).unwrap_or_default().iter().filter(|_| r.established) {
+        if let State::Leading(r) = &self.state
+            && r.established
+        {
+            for t in self.disk.history.get(self.delivered..).unwrap_or_default() {
                 let by = r.acked.iter().filter(|(_, upto)| **upto >= t.zxid).map(|(s, _)| *s).collect();
                 outstanding.push((t.zxid, by));
             }

@@ -159,7 +159,11 @@ impl Paxos {
         let majority = self.majority();
         let Some(attempt) = self.attempt.as_mut() else { return };
         attempt.accepted.insert(from);
-        let Some(value) = attempt.proposing.clone().filter(|_| attempt.accepted.len() == majority) else { return };
+        if attempt.accepted.len() != majority {
+            return;
+        }
+
+        let Some(value) = attempt.proposing.clone() else { return };
         if self.chosen.is_some() {
             return;
         }

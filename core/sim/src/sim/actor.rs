@@ -88,7 +88,7 @@ impl Actor {
         let session = self.conn.and_then(|_| self.client.deadline());
         let recipe = self.recipe.as_ref().and_then(Recipe::deadline);
         let first = [session, recipe].into_iter().flatten().min();
-        self.timer = first.filter(|_| !self.dead && !self.paused);
+        self.timer = if self.dead || self.paused { None } else { first };
     }
 
     /// Whether it may connect to a server.
@@ -142,7 +142,7 @@ impl Actor {
             ended: self.is_over(),
             paused: self.paused && !self.is_over(),
             cut: self.cut && !self.is_over(),
-            recipe: self.recipe.as_ref().filter(|_| !self.dead).map(Recipe::view),
+            recipe: if self.dead { None } else { self.recipe.as_ref().map(Recipe::view) },
             waiting: self.transcript.iter().find(|e| e.entry.is_pending()).and_then(|e| e.entry.request().cloned()),
             transcript: self.transcript.iter().map(|e| e.entry.clone()).collect(),
         }

@@ -118,7 +118,9 @@ impl Mirror {
         match &step.annex {
             Some(Annex::Observation(observation)) => self.observe(step, observation),
             Some(Annex::AllEphemerals) => {
-                self.server_or_new(step.server).into_iter().for_each(|server| server.has_all_ephemerals = true);
+                if let Some(server) = self.server_or_new(step.server) {
+                    server.has_all_ephemerals = true;
+                }
             }
             Some(_) | None => {}
         }
@@ -130,10 +132,11 @@ impl Mirror {
         }
 
         // A stream reports its members itself.
-        let Some(settings) = step.settings.as_ref().filter(|_| !self.servers.iter().any(MirroredServer::is_streamed))
-        else {
+        if self.servers.iter().any(MirroredServer::is_streamed) {
             return;
-        };
+        }
+
+        let Some(settings) = &step.settings else { return };
         let Some(ensemble) = settings.members.as_ref().and_then(|text| Ensemble::parse(text).ok()) else { return };
         self.extended_settings.members.clone_from(&settings.members);
         self.extended_settings.timeouts = settings.timeouts.or(self.extended_settings.timeouts);
@@ -148,7 +151,8 @@ impl Mirror {
                 server.kind = *kind;
             }
         }
-        (self.settings.members, self.settings.quorum) = (members, quorum.min(MAX_COUNT));
+        self.settings.members = members;
+        self.settings.quorum = quorum.min(MAX_COUNT);
     }
 
     /// Takes note of a step.
@@ -324,9 +328,12 @@ impl MirroredServer {
         match item {
             Item::State(state) => {
                 if !self.is_streamed() {
-                    (self.observation, self.interruption, self.down_since) = (None, None, None);
+                    self.observation = None;
+                    self.interruption = None;
+                    self.down_since = None;
                 }
-                (self.is_running, self.has_all_ephemerals) = (true, false);
+                self.is_running = true;
+                self.has_all_ephemerals = false;
                 // After a damaged state, the lab says that it doesn't have all znodes.
                 self.tree = Arc::new(Tree::read_body(state.tree.clone(), state.applied).unwrap_or_default());
                 self.applied = state.applied;
@@ -348,24 +355,33 @@ impl MirroredServer {
             Item::Logged { zxid, txn } => Arc::make_mut(&mut self.log).push_back((*zxid, txn.clone())),
             Item::Truncated(to) => self.truncate(*to),
             Item::Stopped | Item::Halted(_) => {
-                (self.is_running, self.is_paused, self.is_summarising) = (false, false, false);
-                (self.observation, self.interruption, self.down_since) = (None, None, Some(at));
-                (self.traffic, self.has_traffic) = (Traffic::default(), false);
+                self.is_running = false;
+                self.is_paused = false;
+                self.is_summarising = false;
+                self.observation = None;
+                self.interruption = None;
+                self.down_since = Some(at);
+                self.traffic = Traffic::default();
+                self.has_traffic = false;
             }
             Item::Paused(is_paused) | Item::Silent(is_paused) => {
                 // Only the demo knows that a silent server is paused.
                 let is_unexplained = *item == Item::Silent(true) && (!self.is_paused || self.interruption.is_some());
-                (self.is_paused, self.interruption) = (*is_paused, is_unexplained.then_some(Unread::NoAnswer));
+                self.is_paused = *is_paused;
+                self.interruption = is_unexplained.then_some(Unread::NoAnswer);
                 self.observation = None;
-                (self.traffic, self.has_traffic) = (Traffic::default(), false);
+                self.traffic = Traffic::default();
+                self.has_traffic = false;
             }
             Item::Summarising(is_on) => self.is_summarising = *is_on,
             Item::Gap => {
-                (self.is_summarising, self.observation) = (false, None);
+                self.is_summarising = false;
+                self.observation = None;
                 self.interruption = Some(Unread::NotRecorded);
             }
             Item::Traffic(traffic) => {
-                (self.traffic, self.has_traffic) = (traffic.clone(), true);
+                self.traffic = traffic.clone();
+                self.has_traffic = true;
                 self.sync_us = traffic.sync_us.or(self.sync_us);
             }
             Item::Started

@@ -99,8 +99,12 @@ impl Mirror {
         }
         let Some((at, summary)) = &server.summary else { return view };
         let status = summary.status.clone();
-        (view.epoch, view.accepted, view.current) = (status.current, status.accepted, status.current);
-        (view.logged, view.synced, view.committed) = (status.logged, status.synced, status.committed);
+        view.epoch = status.current;
+        view.accepted = status.accepted;
+        view.current = status.current;
+        view.logged = status.logged;
+        view.synced = status.synced;
+        view.committed = status.committed;
         let acked =
             self.leader().and_then(|(_, leader)| leader.outstanding.iter().rfind(|(_, by)| by.contains(&server.id)));
         let acked = acked.map_or(status.committed, |(zxid, _)| status.committed.max(*zxid));
@@ -117,9 +121,15 @@ impl Mirror {
             return view;
         }
         view.state = display_state(status.state);
-        (view.phase, view.epoch, view.leader) = (Some(status.phase), status.epoch, status.leader);
-        (view.serving, view.round, view.vote) = (status.serving, status.round, Some(status.vote));
-        (view.ballots, view.outstanding, view.details.learners) = (status.ballots, status.outstanding, status.learners);
+        view.phase = Some(status.phase);
+        view.epoch = status.epoch;
+        view.leader = status.leader;
+        view.serving = status.serving;
+        view.round = status.round;
+        view.vote = Some(status.vote);
+        view.ballots = status.ballots;
+        view.outstanding = status.outstanding;
+        view.details.learners = status.learners;
         for timer in &summary.timers {
             view.details.timers.push(Timer { at: Instant(at.0 + timer.at.0), ..*timer });
         }

@@ -143,7 +143,10 @@ impl Reaction {
         };
 
         let change = if timeline.world().spec().protocol.is_zookeeper() {
-            facts.change().or_else(|| of_disk(sent().map(|sent| sent.meaning())).filter(|_| has_synced))?
+            match facts.change() {
+                None if has_synced => of_disk(sent().map(SentMessage::meaning))?,
+                change => change?,
+            }
         } else {
             let is_told = arrived.is_some() && !history.is_quiet(moment);
             facts.other().or(is_told.then_some(Consequence::Receives))?
@@ -159,7 +162,10 @@ impl Reaction {
     /// Sessions, the steady load of a deployment, and votes that the server has heard since the moment `since`.
     fn is_routine<'a>(&self, has_load: bool, mut recent: impl Iterator<Item = &'a SentMessage>, since: u64) -> bool {
         let arrived = self.message();
-        if let Some(vote) = arrived.filter(|_| self.change == Consequence::HearsVote && self.sequel.is_none()) {
+        if let Some(vote) = arrived
+            && self.change == Consequence::HearsVote
+            && self.sequel.is_none()
+        {
             let is_earlier =
                 |other: &SentMessage| other.delivered().is_some_and(|at| (since..self.moment).contains(&at));
             return recent.any(|other| {
@@ -182,7 +188,11 @@ impl Reaction {
         let compared = || {
             let (message, receiver) =
                 (self.message()?, after.servers.iter().find(|server| Place::Server(server.id) == self.place)?);
-            let own = receiver.vote.filter(|_| receiver.state == DisplayState::Looking)?;
+            if receiver.state != DisplayState::Looking {
+                return None;
+            }
+
+            let own = receiver.vote?;
             let (_, received) = *receiver.ballots.iter().find(|(voter, _)| Place::Server(*voter) == message.from)?;
             let have = receiver.ballots.iter().filter(|(_, ballot)| *ballot == own).count();
             match message.meaning() == Meaning::Vote(received.leader) {
@@ -290,7 +300,7 @@ impl Facts<'_> {
             }
             _ => None,
         });
-        adopted.filter(|_| is_vote).or_else(|| self.end_of_election())
+        if is_vote && adopted.is_some() { adopted } else { self.end_of_election() }
     }
 
     fn end_of_election(&self) -> Option<Consequence> {

@@ -48,7 +48,8 @@ impl Wording<'_> {
         };
 
         let change = own.map_or_else(|| self.change(&reaction.change, reaction.place), |own| own.text);
-        let sequel = reaction.sequel.as_ref().filter(|_| matches!(reaction.change, Consequence::AdoptsVote { .. }));
+        let adopts = matches!(reaction.change, Consequence::AdoptsVote { .. });
+        let sequel = if adopts { reaction.sequel.as_ref() } else { None };
         let sequel = sequel.map(|sequel| match sequel {
             Consequence::Elects(leader) => t.fill(Key::FollowSequelElects, &[("leader", leader)]),
             _ => t.t(Key::FollowSequelMajority),

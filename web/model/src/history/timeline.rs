@@ -391,7 +391,9 @@ impl Timeline {
     /// Goes to a moment of this branch from the checkpoint before it.
     fn load(&mut self, moment: u64) {
         let Some((at, checkpoint)) = self.branch.checkpoints.range(..=moment).next_back() else { return };
-        (self.driver, self.applied, self.moment) = (checkpoint.driver.clone(), checkpoint.applied, *at);
+        self.driver = checkpoint.driver.clone();
+        self.applied = checkpoint.applied;
+        self.moment = *at;
         self.redo();
         self.replay(moment);
     }

@@ -114,7 +114,8 @@ impl Raft {
         self.timeout = self.timeouts.draw(out.rng);
         if let Some(left) = self.short_timeouts.checked_sub(1) {
             // Two of them and a round of votes end before any other.
-            (self.timeout, self.short_timeouts) = (u64::from(self.timeouts.min / 3).max(1), left);
+            self.timeout = u64::from(self.timeouts.min / 3).max(1);
+            self.short_timeouts = left;
         }
         out.timer(Timer::Election, self.timeout);
     }

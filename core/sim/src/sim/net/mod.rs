@@ -316,9 +316,11 @@ impl Net {
             self.on_transmission(now, id, towards, queue);
         }
 
-        let ack_timeout = self.ack_timeout(self.conns.get(&id)?.kind).filter(|_| !self.is_acknowledged(id));
+        let ack_timeout = if self.is_acknowledged(id) { None } else { self.ack_timeout(self.conns.get(&id)?.kind) };
         let conn = self.conns.get_mut(&id)?;
-        if let Some(ack_timeout) = ack_timeout.filter(|_| conn.listens(1 - towards)) {
+        if let Some(ack_timeout) = ack_timeout
+            && conn.listens(1 - towards)
+        {
             let end = 1 - towards;
             if !core::mem::replace(&mut conn.gives_up[usize::from(end)], true) {
                 queue.push(now + ack_timeout, Due::GiveUp { conn: id, end });
@@ -526,7 +528,9 @@ impl Net {
 
     /// Messages to `place` that could not arrive continue: all of them, or those from `from`.
     pub fn unstall(&mut self, now: Instant, from: Option<Place>, place: Place, queue: &mut Queue) {
-        if let Some(from) = from.filter(|_| self.simulates_tcp()) {
+        if let Some(from) = from
+            && self.simulates_tcp()
+        {
             return self.retransmit(now, from, place, queue);
         }
 

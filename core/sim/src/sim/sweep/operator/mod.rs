@@ -82,8 +82,10 @@ impl Operator {
 
         match self.advance(&step, world) {
             Ok(true) => {
-                (self.began, self.next) = (now, now);
-                (self.committed, self.has_asked) = (world.checks().last_committed(), false);
+                self.began = now;
+                self.next = now;
+                self.committed = world.checks().last_committed();
+                self.has_asked = false;
             }
             Ok(false) if now < self.began + limit => {
                 self.steps.push_front(step);
@@ -91,7 +93,9 @@ impl Operator {
             }
             // The next step starts a server or changes a list. The write must succeed after it.
             Ok(false) if matches!(step, PlanStep::Write) && is_longest_log_unlisted(world) => {
-                (self.began, self.next, self.has_asked) = (now, now, false);
+                self.began = now;
+                self.next = now;
+                self.has_asked = false;
             }
             Ok(false) => {
                 let (within, goal, state) = (limit.as_millis(), goal(&step), world.summary());
