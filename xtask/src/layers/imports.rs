@@ -40,6 +40,15 @@ impl Imports {
         self.used.iter().flat_map(move |(from, paths)| paths.iter().map(move |path| (from, self.module_of(path))))
     }
 
+    /// The modules that name this item, such as `sim::World`.
+    pub fn users_of(&self, item: &str) -> impl Iterator<Item = &Path> {
+        let item: Path = item.split("::").map(str::to_owned).collect();
+        self.used
+            .iter()
+            .filter(move |(_, paths)| paths.iter().any(|path| path.starts_with(&item)))
+            .map(|(user, _)| user)
+    }
+
     /// Follows re-exports, which would hide what a module depends on.
     fn module_of<'a>(&'a self, mut path: &'a [String]) -> Path {
         // The name of another crate may also be that of an item, as in `use anyhow::anyhow`.

@@ -29,6 +29,18 @@ const ORDERS: [(&str, &str); 3] = [
     ("web/src", "browser widgets pages app"),
 ];
 
+/// Types that hold parts, each with its crate and the modules of these parts. A part that saw the whole could call all
+/// others through its methods, and no import would show it.
+const WHOLES: [(&str, &str, &str); 2] = [
+    ("core/sim/src", "sim::World", "options context net disk process clients servers cluster timed_fault"),
+    (
+        "web/model/src",
+        "state::State",
+        "playback time_travel welcome puzzle lesson reading live what_if mode following scene layout navigation \
+         narration question lesson_text saving location",
+    ),
+];
+
 /// Crates, each with one that it must not depend on.
 const APART: [(&str, &str); 3] =
     [("zebu-server", "zebu-sim"), ("zebu-lab-model", "yew"), ("zebu-lab-model", "web-sys")];
@@ -88,7 +100,7 @@ fn module_problems(source: &str, imports: &Imports) -> Vec<String> {
         }
     }
 
-    let mut problems = Vec::new();
+    let mut problems = parts_that_see_the_whole(source, imports);
     for (folder, uses) in &folders {
         problems.extend(cycles(uses).iter().map(|cycle| format!("{folder}: import cycle: {}", cycle.join("; "))));
 
@@ -97,6 +109,17 @@ fn module_problems(source: &str, imports: &Imports) -> Vec<String> {
         problems.extend(broken.map(|(rule, place)| format!("{folder}: {place}, but {rule}")));
     }
     problems
+}
+
+fn parts_that_see_the_whole(source: &str, imports: &Imports) -> Vec<String> {
+    let Some((_, whole, parts)) = WHOLES.iter().find(|(own, ..)| *own == source) else { return Vec::new() };
+
+    let is_part = |user: &&imports::Path| match user.as_slice() {
+        [holder, name, ..] => whole.starts_with(holder) && parts.split_whitespace().any(|part| part == name),
+        _ => false,
+    };
+    let users = imports.users_of(whole).filter(is_part);
+    users.map(|user| format!("{source}: {} uses {whole}; pass it what it needs instead", user.join("::"))).collect()
 }
 
 fn broken_rule(folder: &str, user: &str, used: &str) -> Option<String> {
@@ -156,6 +179,12 @@ mod tests {
         let mut imports = Imports::default();
         files.iter().for_each(|(file, text)| imports.add(file, text).unwrap());
         module_problems(source, &imports)
+    }
+
+    #[test]
+    fn a_part_must_not_use_the_whole() {
+        let count = |file| problems("web/model/src", &[("state/mod.rs", ""), (file, "use super::State;")]).len();
+        assert_eq!(["state/playback.rs", "state/queries.rs"].map(count), [1, 0]);
     }
 
     #[test]
