@@ -171,8 +171,6 @@ fn server_view(process: &Process, now: Instant) -> ServerView {
         mzxid: *zxid,
     });
     ServerView {
-        id: process.id,
-        kind: MemberKind::Participant,
         state: if process.up { p.state } else { DisplayState::Down },
         paused: process.paused,
         phase: if process.up { p.phase } else { None },
@@ -181,17 +179,10 @@ fn server_view(process: &Process, now: Instant) -> ServerView {
         current: p.epoch,
         leader: if process.up { p.leader } else { None },
         serving: p.serving && process.up,
-        round: 0,
-        vote: None,
-        ballots: Vec::new(),
         logged: last,
         synced: last,
         committed,
-        snapshot: Zxid::ZERO,
-        tree_digest: 0,
         tree: tree.collect(),
-        sessions: Vec::new(),
-        deadline: None,
         quorum: p.quorum,
         outstanding: if process.up { p.outstanding } else { Vec::new() },
         log: p.log,
@@ -208,5 +199,6 @@ fn server_view(process: &Process, now: Instant) -> ServerView {
             void: p.void,
             raft: None,
         }),
+        ..ServerView::blank(process.id, MemberKind::Participant)
     }
 }

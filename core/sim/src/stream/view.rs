@@ -1,15 +1,13 @@
 //! The view of a real ensemble, in the same form as that of a simulated one.
 
 use super::mirror::{Mirror, MirroredServer};
-use crate::sim::typed::view::{
-    ClientView, Flight, LogCell, ProtocolFigures, ServerView, TransactionCache, TranscriptEntry, WorldView,
-};
+use crate::sim::typed::view::{ClientView, Flight, LogCell, ServerView, TransactionCache, TranscriptEntry, WorldView};
 use crate::sim::view as released;
 use crate::sim::view::data::{self, ZnodeDetails};
-use crate::sim::view::{DisplayState, LinkView, ServerDetails, SessionView};
+use crate::sim::view::{DisplayState, LinkView, SessionView};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use zebu_protocol::id::{Epoch, ServerId, Zxid};
+use zebu_protocol::id::ServerId;
 use zebu_protocol::status::{Status, Timer};
 use zebu_protocol::time::Instant;
 use zebu_protocol::wire::notification::ServerState;
@@ -65,33 +63,10 @@ impl Mirror {
 
     fn server_view(&self, server: &MirroredServer, cache: &mut TransactionCache) -> ServerView {
         let mut view = ServerView {
-            id: server.id,
-            kind: server.kind,
-            state: DisplayState::Down,
             paused: server.is_paused && server.is_streamed(),
-            phase: None,
-            epoch: Epoch(0),
-            accepted: Epoch(0),
-            current: Epoch(0),
-            leader: None,
-            serving: false,
-            round: 0,
-            vote: None,
-            ballots: Vec::new(),
-            logged: Zxid::ZERO,
-            synced: Zxid::ZERO,
-            committed: Zxid::ZERO,
             snapshot: server.base,
-            log: Vec::new(),
-            outstanding: Vec::new(),
             quorum: self.settings.quorum,
-            tree_digest: 0,
-            tree: Vec::new(),
-            sessions: Vec::new(),
-            deadline: None,
-            protocol: None,
-            figures: ProtocolFigures::default(),
-            details: ServerDetails::default(),
+            ..ServerView::blank(server.id, server.kind)
         };
         let presence = self.presence(server.id);
         if presence == Presence::Sampled {

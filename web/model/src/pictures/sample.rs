@@ -30,10 +30,7 @@ fn server(id: i64) -> ServerView {
         log.push(cell(zxid(2, 1), write("/x", "B"), id != 2, false));
     }
     ServerView {
-        id: ServerId(id),
-        kind: MemberKind::Participant,
         state: if leads { DisplayState::Leading } else { DisplayState::Following },
-        paused: false,
         phase: Some(PhaseName::Broadcast),
         epoch: Epoch(2),
         accepted: Epoch(2),
@@ -42,11 +39,9 @@ fn server(id: i64) -> ServerView {
         serving: true,
         round: 2,
         vote: Some(Vote { epoch: Epoch(1), zxid: zxid(1, 2), leader: ServerId(3) }),
-        ballots: Vec::new(),
         logged: log.last().map_or(Zxid::ZERO, |c| c.zxid),
         synced: zxid(1, 2),
         committed: zxid(1, 2),
-        snapshot: Zxid::ZERO,
         log,
         outstanding: if leads { vec![(zxid(2, 1), vec![ServerId(1), ServerId(3)])] } else { Vec::new() },
         quorum: 3,
@@ -56,10 +51,7 @@ fn server(id: i64) -> ServerView {
             ZnodeView { path: "/x".into(), data: "0".into(), version: 0, owner: None, watches: 1, mzxid: zxid(1, 2) },
         ],
         sessions: vec![SessionView { id: SessionId(0x10_0000), timeout_ms: 6000, expires: None }],
-        deadline: None,
-        details: ServerDetails::default(),
-        protocol: None,
-        figures: Default::default(),
+        ..ServerView::blank(ServerId(id), MemberKind::Participant)
     }
 }
 

@@ -4,10 +4,9 @@ use crate::sim::context::Context;
 use crate::sim::describe;
 use crate::sim::process::Process;
 use crate::sim::servers::Servers;
-use crate::sim::typed::view::{LogCell, ProtocolFigures, ServerView, TransactionCache};
+use crate::sim::typed::view::{LogCell, ServerView, TransactionCache};
 use crate::sim::view::{ConfigView, DiskView, DisplayState, MembersView, ServerDetails, SessionView, data};
 use alloc::collections::VecDeque;
-use alloc::vec::Vec;
 use bytes::Bytes;
 use zebu_protocol::config::{Ensemble, MemberKind, Membership};
 use zebu_protocol::disk::txn_log::{HEADER_SIZE, RECORD_OVERHEAD, padded_size};
@@ -28,37 +27,21 @@ impl Servers {
         // What a crash has taken from the disk is gone, committed or not.
         let committed = process.committed.min(media.last()).max(media.base());
         let mut view = ServerView {
-            id: process.id,
-            kind,
-            state: DisplayState::Down,
             paused: process.paused,
-            phase: None,
             epoch: media.current,
             accepted: media.accepted,
             current: media.current,
-            leader: None,
-            serving: false,
-            round: 0,
-            vote: None,
-            ballots: Vec::new(),
             logged: media.last(),
             synced: media.last(),
             committed,
             snapshot: media.base(),
-            log: Vec::new(),
-            outstanding: Vec::new(),
             quorum: members.quorum_size(),
-            tree_digest: 0,
-            tree: Vec::new(),
-            sessions: Vec::new(),
-            deadline: None,
             details: ServerDetails {
                 disk: disk_view(process),
                 members: cx.options.spec.reconfig.then(|| members_view(&members)),
                 ..ServerDetails::default()
             },
-            protocol: None,
-            figures: ProtocolFigures::default(),
+            ..ServerView::blank(process.id, kind)
         };
         match &process.server {
             Some(server) => self.add_running(cx, &mut view, process, server, cache),

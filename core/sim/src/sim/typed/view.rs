@@ -200,6 +200,41 @@ pub struct Upcoming {
     pub is_disk_sync: bool,
 }
 
+impl ServerView {
+    /// A server that is down, and of which nothing else is known.
+    pub fn blank(id: ServerId, kind: MemberKind) -> ServerView {
+        ServerView {
+            id,
+            kind,
+            state: DisplayState::Down,
+            paused: false,
+            phase: None,
+            epoch: Epoch(0),
+            accepted: Epoch(0),
+            current: Epoch(0),
+            leader: None,
+            serving: false,
+            round: 0,
+            vote: None,
+            ballots: Vec::new(),
+            logged: Zxid::ZERO,
+            synced: Zxid::ZERO,
+            committed: Zxid::ZERO,
+            snapshot: Zxid::ZERO,
+            log: Vec::new(),
+            outstanding: Vec::new(),
+            quorum: 0,
+            tree_digest: 0,
+            tree: Vec::new(),
+            sessions: Vec::new(),
+            deadline: None,
+            protocol: None,
+            figures: ProtocolFigures::default(),
+            details: ServerDetails::default(),
+        }
+    }
+}
+
 impl TranscriptEntry {
     pub fn request(&self) -> Option<&ClientRequest> {
         if let TranscriptEntry::Request(request, _) = self { Some(request) } else { None }
