@@ -78,7 +78,7 @@ pub fn read_checked(
     let (mut file, names_edition) = parse(text)?;
     file.warnings = warnings::find(text, &file.json, &file.run);
     for step in file.run.steps_mut() {
-        step.predict.take_if(|question| question.answer >= question.choices.len());
+        step.predict.take_if(|question| question.right_choice().is_none());
     }
     check(&file)?;
 

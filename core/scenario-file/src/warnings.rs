@@ -114,7 +114,7 @@ impl Check<'_> {
 
     fn question(&mut self, path: &str, step: &RunStep) {
         let Some(question) = &step.predict else { return };
-        if question.answer >= question.choices.len() {
+        if question.right_choice().is_none() {
             self.warn(&format!("{path}/predict/answer"), Mistake::Answer(question.choices.len()));
         }
         if step.note.is_none() {

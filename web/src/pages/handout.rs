@@ -160,6 +160,6 @@ fn ask(t: &Texts, question: &Question) -> Html {
 }
 
 fn answer(t: &Texts, question: &Question) -> Html {
-    let right = question.choices.get(question.answer).map(|choice| t.own(choice)).unwrap_or_default();
+    let right = question.right_choice().map(|choice| t.own(choice)).unwrap_or_default();
     html! { <li><b>{ right }</b>{ " – " }{ t.own(&question.because) }</li> }
 }

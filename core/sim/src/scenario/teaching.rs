@@ -23,6 +23,13 @@ pub struct Question {
     pub because: Text,
 }
 
+impl Question {
+    /// The right answer; `None` if it is not among the choices.
+    pub fn right_choice(&self) -> Option<&Text> {
+        self.choices.get(self.answer)
+    }
+}
+
 /// A difference between textbooks and the code.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

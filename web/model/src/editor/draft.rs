@@ -110,7 +110,7 @@ impl Passage {
             _ if is_blank(&self.caption) => Some(Key::EditorGapCaption),
             Some(asked) if is_blank(&asked.question) => Some(Key::EditorGapQuestion),
             Some(asked) if asked.choices.iter().any(is_blank) => Some(Key::EditorGapChoice),
-            Some(asked) if asked.answer >= asked.choices.len() => Some(Key::EditorGapAnswer),
+            Some(asked) if asked.right_choice().is_none() => Some(Key::EditorGapAnswer),
             _ => None,
         }
     }

@@ -151,7 +151,7 @@ impl<'a> Reading<'a> {
         let mut shown = Vec::new();
         shown.extend(if passage.seen.is_some() { passage.note() } else { Some(self.lesson.run().about()) });
         if let Some((_, answered)) = self.answered() {
-            shown.extend(answered.choices.get(answered.answer));
+            shown.extend(answered.right_choice());
             shown.push(&answered.because);
         }
         let question = self.question();
