@@ -83,10 +83,6 @@ fn of_failure(failure: &FailureSpec, is_of_leader: bool, is_read_only: bool) -> 
         FailureSpec::FullDisk(_) if is_of_leader => Difference::FullLeader,
         FailureSpec::CutIncoming(_) if is_of_leader => Difference::DeafLeader,
         FailureSpec::CutLink([end, _]) if is_of_leader || matches!(end, Location::Site(_)) => Difference::CutLink,
-        FailureSpec::Pause(_)
-        | FailureSpec::ResetLink(_)
-        | FailureSpec::PauseClient(_)
-        | FailureSpec::Reconnect { .. } => return Apache::NotCompared,
         FailureSpec::Crash(_)
         | FailureSpec::PowerOff(_)
         | FailureSpec::CutOff(_)
@@ -99,6 +95,7 @@ fn of_failure(failure: &FailureSpec, is_of_leader: bool, is_read_only: bool) -> 
         | FailureSpec::CutLink(_)
         | FailureSpec::SlowLink { .. }
         | FailureSpec::FlappingLink { .. } => return Apache::Same,
+        _ => return Apache::NotCompared,
     })
 }
 

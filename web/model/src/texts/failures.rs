@@ -1,5 +1,6 @@
 //! Texts of timed faults.
 
+use crate::texts::failure_kinds::KINDS;
 use crate::texts::{Key, Texts, capital};
 use zebu_core::sim::command::ClientId;
 use zebu_core::sim::deployment::Location;
@@ -12,15 +13,15 @@ pub fn describe(texts: &Texts, failure: &FailureSpec) -> String {
 
 /// The same with other names for its locations.
 pub fn with_names(texts: &Texts, failure: &FailureSpec, names: &[String]) -> String {
-    let Some(key) = key_of(failure) else { return capital(&failure.to_string()) };
+    let (name, numbers) = failure.name_and_numbers();
+    let Some(kind) = KINDS.iter().find(|kind| kind.name == name) else { return capital(&failure.to_string()) };
 
-    let (_, numbers) = failure.name_and_numbers();
     let [one, other] = [0, 1].map(|index| names.get(index).cloned().unwrap_or_default());
     let [first, second] = [0, 1].map(|index| numbers.get(index).copied().unwrap_or(0));
     let [time, second_time] = [first, second].map(|ms| texts.duration(u64::from(ms) * 1000));
 
     capital(&texts.fill(
-        key,
+        kind.sentence,
         &[
             ("one", &one),
             ("other", &other),
@@ -30,28 +31,6 @@ pub fn with_names(texts: &Texts, failure: &FailureSpec, names: &[String]) -> Str
             ("client", &ClientId(first)),
         ],
     ))
-}
-
-fn key_of(failure: &FailureSpec) -> Option<Key> {
-    Some(match failure {
-        FailureSpec::Crash(_) => Key::FailureCrash,
-        FailureSpec::PowerOff(_) => Key::FailurePowerOff,
-        FailureSpec::Pause(_) => Key::FailurePause,
-        FailureSpec::CutOff(_) => Key::FailureCutOff,
-        FailureSpec::CutIncoming(_) => Key::FailureCutIncoming,
-        FailureSpec::SlowDisk { .. } => Key::FailureSlowDisk,
-        FailureSpec::SlowNetwork { .. } => Key::FailureSlowNetwork,
-        FailureSpec::ResetLink(_) => Key::FailureResetLink,
-        FailureSpec::CutLink(_) => Key::FailureCutLink,
-        FailureSpec::SlowLink { .. } => Key::FailureSlowLink,
-        FailureSpec::FlappingLink { .. } => Key::FailureFlappingLink,
-        FailureSpec::PauseClient(_) => Key::FailurePauseClient,
-        FailureSpec::Reconnect { .. } => Key::FailureReconnect,
-        FailureSpec::FullDisk(_) => Key::FailureFullDisk,
-        FailureSpec::LostDisk(_) => Key::FailureLostDisk,
-        FailureSpec::LossyNetwork { .. } => Key::FailureLossyNetwork,
-        _ => return None,
-    })
 }
 
 /// `server 3`, `site A`.

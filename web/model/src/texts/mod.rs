@@ -3,6 +3,7 @@
 
 pub mod captions;
 pub mod deployments;
+pub mod failure_kinds;
 pub mod failures;
 pub mod faults;
 pub mod glossary;

@@ -8,6 +8,7 @@ use zebu_core::sim::deployment::MAX_CLIENTS;
 use zebu_core::sim::fault::MAX_DURATION_MS;
 use zebu_core::sim::timed_fault::MAX_LOSS_PERCENT;
 use zebu_lab_model::action::Action;
+use zebu_lab_model::texts::failure_kinds::Size;
 use zebu_lab_model::texts::{Key, Texts};
 
 /// A field. If it is empty, its placeholder counts.
@@ -51,6 +52,17 @@ pub(super) const SKIP: NumberField = NumberField::new("skip", Key::TimedFieldSki
 impl NumberField {
     const fn new(name: &'static str, label: Key, unit: u32, range: (u32, u32), empty: Empty) -> NumberField {
         NumberField { name, label, unit, range, empty }
+    }
+
+    pub fn of(size: Size) -> NumberField {
+        match size {
+            Size::Sync => SYNC,
+            Size::Delay => DELAY,
+            Size::Loss => LOSS,
+            Size::Down => DOWN,
+            Size::Up => UP,
+            Size::Clients => CLIENTS,
+        }
     }
 
     /// It has no `value`, which each drawing during playback would restore.

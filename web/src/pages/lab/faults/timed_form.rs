@@ -1,6 +1,6 @@
 //! The form that adds a fault with a size, a duration and a beginning.
 
-use super::number_field::{AFTER, CLIENTS, DELAY, DOWN, DURATION, LOSS, NumberField, SYNC, UP};
+use super::number_field::{AFTER, DURATION, NumberField};
 use crate::widgets::context::{Lab, use_lab};
 use crate::widgets::forms::value_at;
 use yew::prelude::*;
@@ -8,29 +8,8 @@ use zebu_core::sim::command::ClientId;
 use zebu_core::sim::deployment::Location;
 use zebu_core::sim::timed_fault::{FailureSpec, FaultChange, FaultSpec};
 use zebu_lab_model::action::Action;
+use zebu_lab_model::texts::failure_kinds::{FailureKind, Hits, KINDS};
 use zebu_lab_model::texts::{Key, Texts, capital, failures};
-
-/// The name of a kind of [`FailureSpec`], its text, and the fields of its numbers.
-type Kind = (&'static str, Key, &'static [NumberField]);
-
-const OF_LOCATION: &[Kind] = &[
-    ("pause", Key::TimedKindPause, &[]),
-    ("crash", Key::TimedKindCrash, &[]),
-    ("power-off", Key::TimedKindPowerOff, &[]),
-    ("cut-off", Key::TimedKindCutOff, &[]),
-    ("cut-incoming", Key::TimedKindCutIncoming, &[]),
-    ("slow-disk", Key::TimedKindSlowDisk, &[SYNC]),
-    ("full-disk", Key::TimedKindFullDisk, &[]),
-    ("lost-disk", Key::TimedKindLostDisk, &[]),
-    ("slow-network", Key::TimedKindSlowNetwork, &[DELAY]),
-    ("lossy-network", Key::TimedKindLossyNetwork, &[LOSS]),
-];
-const OF_LINK: &[Kind] = &[
-    ("cut-link", Key::TimedKindCutLink, &[]),
-    ("slow-link", Key::TimedKindSlowLink, &[DELAY]),
-    ("flapping-link", Key::TimedKindFlappingLink, &[DOWN, UP]),
-    ("reset-link", Key::TimedKindResetLink, &[]),
-];
 
 /// What can fail.
 #[derive(Clone, PartialEq)]
@@ -51,13 +30,15 @@ impl Subject {
         }
     }
 
-    fn kinds(&self, has_links: bool) -> Vec<Kind> {
-        match self {
-            Subject::Location(_) => [OF_LOCATION, if has_links { OF_LINK } else { &[] }].concat(),
-            Subject::Link(_) => OF_LINK.to_vec(),
-            Subject::Client(_) => vec![("pause-client", Key::TimedKindPauseClient, &[])],
-            Subject::Load => vec![("reconnect", Key::TimedKindReconnect, &[CLIENTS])],
-        }
+    fn kinds(&self, has_links: bool) -> Vec<&'static FailureKind> {
+        let hits: &[Hits] = match self {
+            Subject::Location(_) if has_links => &[Hits::Location, Hits::Link],
+            Subject::Location(_) => &[Hits::Location],
+            Subject::Link(_) => &[Hits::Link],
+            Subject::Client(_) => &[Hits::Client],
+            Subject::Load => &[Hits::Load],
+        };
+        KINDS.iter().filter(|kind| hits.contains(&kind.hits)).collect()
     }
 
     /// A server has links to the other servers, and a site to the other sites.
@@ -95,11 +76,13 @@ pub(super) fn TimedFaultForm(Props { subjects, locations }: &Props) -> Html {
 
     let mut ends = subject.other_ends(locations);
     let kinds = subject.kinds(!ends.is_empty());
-    let names = kinds.iter().map(|(_, key, _)| texts.t(*key)).collect();
+    let names = kinds.iter().map(|kind| texts.t(kind.title)).collect();
     let (index, kind_list) = choose(texts.t(Key::TimedWhat), names, &choices[1]);
-    let (name, _, sizes) = kinds[index];
+    let &FailureKind { name, hits, sizes, .. } = kinds[index];
 
-    ends.retain(|_| OF_LINK.iter().any(|(of_link, ..)| *of_link == name));
+    if hits != Hits::Link {
+        ends.clear();
+    }
     let names = ends.iter().map(|end| capital(&failures::location(texts, end))).collect();
     let (index, end_list) = choose(texts.t(Key::TimedOtherEnd), names, &choices[2]);
     let other_end = ends.get(index).cloned();
@@ -110,7 +93,7 @@ pub(super) fn TimedFaultForm(Props { subjects, locations }: &Props) -> Html {
     let send = send.clone();
     let onsubmit = Callback::from(move |event: SubmitEvent| {
         event.prevent_default();
-        let numbers: Vec<u32> = sizes.iter().filter_map(|field| field.read(&event)).collect();
+        let numbers: Vec<u32> = sizes.iter().filter_map(|size| NumberField::of(*size).read(&event)).collect();
         let what = failure(&numbers).expect("each kind has the fields of its numbers");
         let (after_ms, for_ms) = (AFTER.read(&event).unwrap_or(0), DURATION.read(&event));
         send.emit(Action::Fault(FaultChange::Inject(FaultSpec::new(what, after_ms, for_ms))));
@@ -121,7 +104,7 @@ pub(super) fn TimedFaultForm(Props { subjects, locations }: &Props) -> Html {
             if subjects.len() > 1 { { subject_list } }
             { kind_list }
             if !ends.is_empty() { { end_list } }
-            <div class="timed-fields">{ for sizes.iter().map(|field| field.view(texts)) }</div>
+            <div class="timed-fields">{ for sizes.iter().map(|size| NumberField::of(*size).view(texts)) }</div>
             <div class="timed-fields">{ for times.iter().map(|field| field.view(texts)) }</div>
             <button type="submit" class="btn primary">{ texts.t(Key::TimedAdd) }</button>
         </form>
