@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn typed_groups() {
+    fn typed_groups_are_read_or_refused_with_a_reason() {
         let known: Vec<ServerId> = (1..=5).map(ServerId).collect();
         let ids = |list: &[i64]| list.iter().copied().map(ServerId).collect::<Vec<_>>();
         assert_eq!(parse("1,2 | 3,4,5", &known), Ok(vec![ids(&[1, 2]), ids(&[3, 4, 5])]));

@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn lists_and_durations() {
+    fn lists_and_durations_follow_the_language() {
         let (en, zh) = (Texts::load(Lang::En), Texts::load(Lang::Zh));
         let ids = |n: i64| (1..=n).map(ServerId).collect::<Vec<_>>();
         assert_eq!(en.servers(&ids(3)), "servers 1, 2 and 3");
