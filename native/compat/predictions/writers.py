@@ -1,4 +1,4 @@
-"""Clients on real sockets that follow the rules of the simulated load in `core/sim/src/sim/load/clients.rs`."""
+"""Clients on real sockets that follow the rules of the simulated load in `core/sim/src/sim/clients/load.rs`."""
 
 import asyncio
 import contextlib

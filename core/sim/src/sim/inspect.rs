@@ -152,7 +152,7 @@ impl World {
 
     /// The current configuration: the leader's, or without a leader the newest that any server has.
     pub fn members(&self) -> Membership {
-        self.processes().members(&self.cluster.cx)
+        self.processes().members(&self.cluster.cx.options)
     }
 
     /// The leader, if it runs and reaches a quorum.
@@ -201,7 +201,7 @@ impl World {
     }
 
     pub(super) fn final_members(&self) -> Membership {
-        self.processes().final_members(&self.cluster.cx)
+        self.processes().final_members(&self.cluster.cx.options)
     }
 
     pub(crate) fn transcript(&self, client: ClientId) -> impl Iterator<Item = &TranscriptEntry> {

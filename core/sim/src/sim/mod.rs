@@ -14,9 +14,9 @@
 //! | Part | Owns |
 //! |---|---|
 //! | `options` | what kind of world it is |
+//! | `process` | the state of each server and its disk |
 //! | `context` | the time, the queue of events, the trace and the checks |
 //! | `net` | links, connections and the messages on them |
-//! | `process` | the state of each server and its disk |
 //! | `clients` | sessions, recipes and the load |
 //! | `servers` | the processes, whose effects it carries out |
 //! | `cluster` | all of these, to which it passes events and commands |
@@ -34,7 +34,6 @@ pub mod command;
 mod context;
 mod control;
 pub mod deployment;
-mod describe;
 pub(crate) mod disk;
 pub mod fault;
 pub mod initial_state;
@@ -46,6 +45,7 @@ mod net;
 mod options;
 pub mod origin;
 mod process;
+mod published_bug;
 mod queue;
 mod released_view;
 mod renamed;
@@ -65,9 +65,9 @@ pub mod view;
 mod workload;
 
 pub use command::CommandError;
+pub use published_bug::PublishedBug;
 #[doc(hidden)]
 pub use renamed::*;
-pub use servers::published_bug::PublishedBug;
 pub use spec::WorldSpec;
 
 use crate::sim::cluster::Cluster;

@@ -5,9 +5,10 @@
 
 use crate::sim::actor::Actor;
 use crate::sim::clients::Clients;
+use crate::sim::clients::experience::{Experience, SiteOutcome};
+use crate::sim::clients::measurements::{Measurements, Sample};
 use crate::sim::context::Context;
 use crate::sim::deployment::{Deployment, Load};
-use crate::sim::load::{Experience, Measurements, Sample, SiteOutcome};
 use crate::sim::net::Net;
 use crate::sim::options::FIRST_LOAD_CLIENT;
 use crate::sim::process::{Process, Processes};

@@ -3,8 +3,10 @@
 //! They reach servers only through the network. They look at the processes to choose one.
 
 mod events;
+pub(super) mod experience;
 mod faults;
 pub(super) mod load;
+pub(super) mod measurements;
 mod recipes;
 mod reconfig;
 mod requests;

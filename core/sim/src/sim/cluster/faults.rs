@@ -2,9 +2,9 @@
 
 use crate::sim::CommandError;
 use crate::sim::cluster::{Cluster, FollowUp};
+use crate::sim::command::fault::MAX_LOSS_PERCENT;
 use crate::sim::fault::{Fault, MAX_DURATION_MS, MessageAct, TimerAct};
 use crate::sim::net::Position;
-use crate::sim::timed_fault::MAX_LOSS_PERCENT;
 use crate::sim::typed::trace::LossReason;
 use crate::sim::view::Place;
 use core::time::Duration;

@@ -38,7 +38,7 @@ impl Cluster {
         other.cx.options.expect_operator();
         let began = self.servers.processes[index].clock.now(self.cx.now).wall_ms
             - self.cx.rng.between(DAY_MS / 2, DAY_MS).cast_signed();
-        let members = self.servers.processes.config_of(&self.cx, index).ensemble.with_version(0);
+        let members = self.servers.processes.config_of(&self.cx.options, index).ensemble.with_version(0);
         for process in other.servers.processes.iter_mut() {
             process.configure(Setup::Listed, members.clone());
             process.clock.begin_after(began);

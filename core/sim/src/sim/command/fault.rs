@@ -18,6 +18,9 @@ pub const MAX_RULES: usize = 20;
 /// The longest delay that a single fault may cause, milliseconds.
 pub const MAX_DURATION_MS: u32 = 600_000;
 
+/// The largest share of packets that a link can lose.
+pub const MAX_LOSS_PERCENT: u32 = 90;
+
 /// A fault of a single message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

@@ -1,5 +1,7 @@
 //! What every part of a world works with: the time, the queue of events, the trace and the checks.
 
+mod model;
+
 use crate::sim::Next;
 use crate::sim::check::Checks;
 use crate::sim::model::Model;

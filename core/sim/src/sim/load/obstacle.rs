@@ -55,7 +55,7 @@ impl Obstacle {
 impl Processes {
     /// The slow disks or links, if the leader has no quorum without them.
     fn slowness(&self, cx: &Context, net: &Net, leader: ServerId) -> Option<Obstacle> {
-        let (members, reached) = (self.members(cx), self.reached_by(net, leader));
+        let (members, reached) = (self.members(&cx.options), self.reached_by(net, leader));
         let slow = |is_slow: &dyn Fn(ServerId) -> bool| -> Vec<ServerId> {
             reached.iter().copied().filter(|id| members.may_lead(*id) && is_slow(*id)).collect()
         };
@@ -72,12 +72,12 @@ impl Processes {
 
     /// A voter of weight 0 is never missed.
     fn counting_voters(&self, cx: &Context) -> BTreeSet<ServerId> {
-        let members = self.members(cx);
+        let members = self.members(&cx.options);
         members.voters().into_iter().filter(|id| members.may_lead(*id)).collect()
     }
 
     fn why_no_leader(&self, cx: &Context, net: &Net) -> Obstacle {
-        let members = self.members(cx);
+        let members = self.members(&cx.options);
         let could_lead = |id: ServerId| members.may_lead(id) && members.has_quorum(&self.reached_by(net, id));
         if !self.ids().any(could_lead) {
             let voters = self.counting_voters(cx);
@@ -106,7 +106,7 @@ impl Processes {
         };
         let servers: Vec<ServerId> = self.counting_voters(cx).into_iter().filter(is_incomplete).collect();
 
-        let members = self.members(cx);
+        let members = self.members(&cx.options);
         let can_win =
             |id| members.has_quorum(&self.reached_by(net, id).into_iter().filter(|id| !servers.contains(id)).collect());
         if self.ids().any(can_win) { Obstacle::Election } else { Obstacle::LostData { servers } }

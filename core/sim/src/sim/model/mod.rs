@@ -12,7 +12,6 @@
 //! Of a transaction it uses only the kind. It computes the result of each request by itself.
 
 mod access;
-mod check;
 mod client;
 mod tree;
 pub(crate) mod users;

@@ -1,32 +1,15 @@
-//! Says what a packet of the network or a record of a disk is.
+//! Says what a packet is.
 
 use crate::sim::net::Payload;
-use alloc::format;
-use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use bytes::Bytes;
-use zebu_protocol::effect::Record;
 use zebu_protocol::error::ZkError;
-use zebu_protocol::id::Zxid;
 use zebu_protocol::wire::client::{ReplyHeader, Request, RequestHeader, WatcherEvent, xid};
 use zebu_protocol::wire::op::OpCode;
 use zebu_stream::message::{Message, MessageKind, Operation, Subject};
 
-/// The label of a record that is written to a disk.
-pub(crate) fn record(record: &Record) -> String {
-    match record {
-        Record::Txn { zxid, .. } => zxid.to_string(),
-        Record::Truncate { to } => format!("TRUNC {to}"),
-        Record::Install { zxid, .. } => format!("SNAP {zxid}"),
-        Record::AcceptedEpoch(epoch) => format!("acceptedEpoch {epoch}"),
-        Record::CurrentEpoch(epoch) => format!("currentEpoch {epoch}"),
-        Record::DiskIntact => "whole".into(),
-        Record::Membership(members) => format!("config {}", Zxid(members.last_seen().version())),
-    }
-}
-
 /// Describes a message without looking into the frames of clients.
-pub(crate) fn payload(payload: &Payload) -> Message {
+pub(super) fn payload(payload: &Payload) -> Message {
     match payload {
         Payload::Notification(notification) => Message::of_vote(notification),
         Payload::Packet(packet) => Message::of_packet(packet),
@@ -37,7 +20,7 @@ pub(crate) fn payload(payload: &Payload) -> Message {
 }
 
 /// Describes a frame from a client. The first one is the handshake.
-pub(crate) fn from_client(frame: &Bytes, first: bool) -> Message {
+pub(super) fn from_client(frame: &Bytes, first: bool) -> Message {
     if first {
         return Message::new(MessageKind::Connect, Subject::Nothing);
     }
@@ -50,7 +33,7 @@ pub(crate) fn from_client(frame: &Bytes, first: bool) -> Message {
 
 /// Describes a frame to a client. The first one is the response to the handshake. `asked` finds the request that a
 /// response belongs to.
-pub(crate) fn to_client(frame: &Bytes, first: bool, asked: impl FnOnce(i32) -> Option<Operation>) -> Message {
+pub(super) fn to_client(frame: &Bytes, first: bool, asked: impl FnOnce(i32) -> Option<Operation>) -> Message {
     if first {
         return Message::reply(MessageKind::Connected, Subject::Nothing);
     }
@@ -72,6 +55,6 @@ pub(crate) fn to_client(frame: &Bytes, first: bool, asked: impl FnOnce(i32) -> O
     }
 }
 
-pub(crate) fn unreadable() -> Message {
+pub(super) fn unreadable() -> Message {
     Message::new(MessageKind::Unreadable, Subject::Nothing)
 }

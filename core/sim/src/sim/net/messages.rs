@@ -2,7 +2,7 @@
 
 use crate::sim::actor::Actors;
 use crate::sim::context::Context;
-use crate::sim::describe;
+use crate::sim::net::describe;
 use crate::sim::net::{Net, Packet, Payload};
 use crate::sim::rule::Rule;
 use crate::sim::spec::Fidelity;

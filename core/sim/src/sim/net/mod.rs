@@ -5,6 +5,7 @@
 //! ends notice by their own timeouts. If the link heals only after a long time, the connection is reset.
 
 pub(super) mod dead_connections;
+mod describe;
 mod flights;
 mod links;
 mod message_faults;

@@ -2,9 +2,9 @@
 
 use crate::sim::CommandError;
 use crate::sim::actor::Actors;
+use crate::sim::command::fault::MessageAct;
 use crate::sim::command::fault::{MAX_RULES, MessageRule};
 use crate::sim::context::Context;
-use crate::sim::fault::MessageAct;
 use crate::sim::net::{Net, Position};
 use crate::sim::queue::Due;
 use crate::sim::typed::trace::TraceEvent;

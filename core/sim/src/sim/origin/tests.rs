@@ -63,7 +63,7 @@ impl Watched {
 
         for server in self.servers.clone() {
             let index = self.world.cluster.servers.processes.index_of(server).unwrap();
-            let config = self.world.processes().config_of(&self.world.cluster.cx, index);
+            let config = self.world.processes().config_of(&self.world.cluster.cx.options, index);
             let settings = self.has_settings.then(|| Settings::of(&config, &config.ensemble));
             self.mirror
                 .apply_extended(&ServerStep { at: self.world.now(), server, items: self.report(index) }.with(settings));

@@ -1,7 +1,7 @@
 //! What the servers are together: their members, their leader, and whether they agree.
 
 use crate::sim::CommandError;
-use crate::sim::context::Context;
+use crate::sim::options::Options;
 use crate::sim::process::{Processes, Setup};
 use crate::sim::view::Place;
 use alloc::format;
@@ -63,31 +63,31 @@ impl Processes {
     }
 
     /// The current configuration: the leader's, or without a leader the newest that any server has.
-    pub fn members(&self, cx: &Context) -> Membership {
+    pub fn members(&self, options: &Options) -> Membership {
         let running = self.iter().filter_map(|p| p.server.as_ref().map(|s| (p.id, s.peer().members())));
         let leader = self.leader();
         let known = running.max_by_key(|(id, members)| (Some(*id) == leader, members.committed.version()));
         match known {
             Some((_, members)) => members.clone(),
-            None => Membership { committed: cx.options.first_ensemble(), proposed: None },
+            None => Membership { committed: options.first_ensemble(), proposed: None },
         }
     }
 
     /// The members that all servers will have, once those with an older list have restarted.
-    pub fn final_members(&self, cx: &Context) -> Membership {
-        if cx.options.spec.reconfig {
-            self.members(cx)
+    pub fn final_members(&self, options: &Options) -> Membership {
+        if options.spec.reconfig {
+            self.members(options)
         } else {
-            Membership { committed: cx.options.spec.ensemble(), proposed: None }
+            Membership { committed: options.spec.ensemble(), proposed: None }
         }
     }
 
     /// The configuration that a server starts with, updated by what is on its disk.
-    pub fn config_of(&self, cx: &Context, index: usize) -> Config {
+    pub fn config_of(&self, options: &Options, index: usize) -> Config {
         let process = &self[index];
-        let mut config = cx.options.spec.config(process.id);
-        config.skip_finalize_wait = cx.options.settles_early();
-        if let Some(deployed) = &cx.options.deployed {
+        let mut config = options.spec.config(process.id);
+        config.skip_finalize_wait = options.settles_early();
+        if let Some(deployed) = &options.deployed {
             deployed.configure(&mut config);
         }
         if let Some(own) = &process.own_config {
@@ -95,8 +95,8 @@ impl Processes {
         }
         config.standalone = process.setup == Setup::Standalone;
         match process.setup {
-            Setup::Listed if cx.options.spec.reconfig => config.reconfig = Reconfig::Enabled { least: 1 },
-            Setup::Standalone if cx.options.spec.reconfig => config.reconfig = Reconfig::Alone,
+            Setup::Listed if options.spec.reconfig => config.reconfig = Reconfig::Enabled { least: 1 },
+            Setup::Standalone if options.spec.reconfig => config.reconfig = Reconfig::Alone,
             Setup::World | Setup::Listed | Setup::Standalone => {}
         }
         if let Some(members) = &process.disk.media.members {

@@ -1,8 +1,8 @@
 //! A server's process: the real server with its connections, its disk and its clock.
 
+pub(super) mod client_lag;
 mod disk_work;
 mod ensemble;
-mod leadership;
 mod processes;
 mod snapshots;
 
@@ -11,8 +11,8 @@ pub(crate) use processes::Processes;
 use crate::sim::clock::Clock;
 use crate::sim::command::fault::FaultyServer;
 use crate::sim::disk::{Disk, Media};
+use crate::sim::process::client_lag::ClientLag;
 use crate::sim::running_snapshot::RunningSnapshot;
-use crate::sim::servers::client_port::lag::ClientLag;
 use crate::sim::spec::Span;
 use crate::sim::view::ReadView;
 use alloc::boxed::Box;

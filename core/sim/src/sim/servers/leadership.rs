@@ -69,7 +69,7 @@ impl Processes {
 
     /// The leader, if it runs and reaches a quorum.
     pub fn working_leader(&self, cx: &Context, net: &Net) -> Option<ServerId> {
-        self.leader().filter(|leader| self.members(cx).has_quorum(&self.reached_by(net, *leader)))
+        self.leader().filter(|leader| self.members(&cx.options).has_quorum(&self.reached_by(net, *leader)))
     }
 
     /// The servers that can exchange messages with this one, including itself.

@@ -3,16 +3,17 @@
 //! It reaches clients only through the network. It looks at them to describe and check what a server does, and tells
 //! them what the load measures.
 
-pub(super) mod client_port;
+mod client_port;
 mod connections;
 mod crash;
 mod disk_damage;
 mod effects;
 mod election_port;
 mod faults;
+mod leadership;
 mod limits;
 mod member_lists;
-pub(super) mod published_bug;
+mod published_bug;
 mod snapshots;
 mod stall;
 mod start;
@@ -86,7 +87,7 @@ impl Servers {
         let mut process = Process::new(id, drift, rng);
         // The configuration that an operator would write: the current members and the new server.
         let mut members: Vec<(ServerId, Member)> =
-            self.processes.members(cx).committed.members().map(|(id, member)| (id, member.clone())).collect();
+            self.processes.members(&cx.options).committed.members().map(|(id, member)| (id, member.clone())).collect();
         members.push((id, WorldSpec::member(id, MemberKind::Participant, true)));
         process.own_config = Some(Ensemble::new(members.into_iter().collect()));
         self.processes.push(process);

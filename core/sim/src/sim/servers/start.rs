@@ -28,7 +28,7 @@ impl Servers {
         index: usize,
         resumption: Option<&Resumption>,
     ) {
-        let config = self.processes.config_of(cx, index);
+        let config = self.processes.config_of(&cx.options, index);
         let recovered = match self.read_damaged_disk(cx, index).and_then(|integrity| self.recover(cx, index, integrity))
         {
             Ok(recovered) => recovered,

@@ -1,15 +1,17 @@
 //! Builds the view of a server.
 
 use crate::sim::context::Context;
-use crate::sim::describe;
 use crate::sim::process::Process;
 use crate::sim::servers::Servers;
 use crate::sim::typed::view::{LogCell, ServerView, TransactionCache};
 use crate::sim::view::{ConfigView, DiskView, DisplayState, MembersView, ServerDetails, SessionView, data};
 use alloc::collections::VecDeque;
+use alloc::format;
+use alloc::string::{String, ToString};
 use bytes::Bytes;
 use zebu_protocol::config::{Ensemble, MemberKind, Membership};
 use zebu_protocol::disk::txn_log::{HEADER_SIZE, RECORD_OVERHEAD, padded_size};
+use zebu_protocol::effect::Record;
 use zebu_protocol::id::Zxid;
 use zebu_protocol::server::{Server, Unshared};
 use zebu_protocol::status::Timer;
@@ -17,7 +19,7 @@ use zebu_protocol::wire::notification::ServerState;
 
 impl Servers {
     pub fn view(&self, cx: &Context, index: usize, cache: &mut TransactionCache) -> ServerView {
-        let (process, known) = (&self.processes[index], self.processes.config_of(cx, index));
+        let (process, known) = (&self.processes[index], self.processes.config_of(&cx.options, index));
         let members = match &process.server {
             Some(server) => server.peer().members().clone(),
             None => Membership { committed: known.ensemble, proposed: known.proposed },
@@ -148,7 +150,7 @@ fn disk_view(process: &Process) -> DiskView {
         snapshots: media.files().filter_map(|(snapshot, _)| snapshot).collect(),
         logs: media.files().filter_map(|(_, log)| ends(log)).collect(),
         log_size: log_size(&media.entries),
-        unsynced: waiting.map(describe::record).collect(),
+        unsynced: waiting.map(record_label).collect(),
         syncing,
         read: process.read,
     }
@@ -166,4 +168,17 @@ fn log_size(log: &VecDeque<(Zxid, Bytes)>) -> u64 {
         position += (txn.len() + RECORD_OVERHEAD) as u64;
     }
     size
+}
+
+/// The label of a record that is written to a disk.
+fn record_label(record: &Record) -> String {
+    match record {
+        Record::Txn { zxid, .. } => zxid.to_string(),
+        Record::Truncate { to } => format!("TRUNC {to}"),
+        Record::Install { zxid, .. } => format!("SNAP {zxid}"),
+        Record::AcceptedEpoch(epoch) => format!("acceptedEpoch {epoch}"),
+        Record::CurrentEpoch(epoch) => format!("currentEpoch {epoch}"),
+        Record::DiskIntact => "whole".into(),
+        Record::Membership(members) => format!("config {}", Zxid(members.last_seen().version())),
+    }
 }

@@ -8,6 +8,7 @@ use super::released::Failure;
 use crate::sim::cluster::Cluster;
 use crate::sim::command::Command;
 use crate::sim::command::fault::MAX_DURATION_MS;
+use crate::sim::command::fault::MAX_LOSS_PERCENT;
 use crate::sim::deployment::MAX_CLIENTS;
 use crate::sim::queue::{Due, Queue};
 use alloc::vec::Vec;
@@ -15,9 +16,6 @@ use core::ops::RangeInclusive;
 use core::time::Duration;
 use zebu_protocol::collections::BTreeMap;
 use zebu_protocol::time::Instant;
-
-/// The largest share of packets that a link can lose.
-pub const MAX_LOSS_PERCENT: u32 = 90;
 
 const MAX_FAULTS: usize = 50;
 

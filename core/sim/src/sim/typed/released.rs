@@ -1,9 +1,10 @@
 //! Makes the released events and views, which have English labels.
 
+use crate::sim::command::fault;
 use crate::sim::typed::step::{AbortReason, ProtocolStep, StepValue};
 use crate::sim::typed::trace::{StreamNotice, TraceEvent, TraceRecord};
 use crate::sim::typed::view::{ClientView, Flight, LogCell, ServerView, TranscriptEntry, Upcoming, WorldView};
-use crate::sim::{fault, trace, view};
+use crate::sim::{trace, view};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;

@@ -6,6 +6,7 @@
 use crate::sim::clients::Clients;
 use crate::sim::context::{Context, SweepState};
 use crate::sim::net::Net;
+use crate::sim::process::client_lag::Stall;
 use crate::sim::queue::Due;
 use crate::sim::servers::Servers;
 use crate::sim::typed::trace::TraceEvent;
@@ -13,10 +14,8 @@ use crate::sim::view::Place;
 use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::vec::Vec;
-use bytes::Bytes;
 use core::time::Duration;
 use zebu_protocol::client_conn::Message;
-use zebu_protocol::collections::BTreeMap;
 use zebu_protocol::effect::ToClient;
 use zebu_protocol::id::{ClientConnId, ServerId};
 use zebu_protocol::wire::client::{EVENT_ZXID, Request, event_frame};
@@ -29,42 +28,6 @@ const MAX_STALL_MS: u64 = 1500;
 
 /// How often a stalled connection looks whether its paused server runs again.
 const PAUSE_POLL: Duration = Duration::from_millis(100);
-
-/// What waits for the client connections of one server.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct ClientLag {
-    /// The messages of the current step.
-    held: Vec<(ClientConnId, ToClient)>,
-    stalls: BTreeMap<ClientConnId, Stall>,
-    /// How long the next read stalls, if that is not left to chance.
-    next_stall: Option<Duration>,
-}
-
-/// The read before which a connection has stalled, and what has arrived since.
-#[derive(Clone, Debug)]
-pub(super) struct Stall {
-    read: (i32, Request),
-    pub messages: VecDeque<Message>,
-    pub frames: Vec<Bytes>,
-}
-
-impl ClientLag {
-    pub fn is_stalled(&self, link: ClientConnId) -> bool {
-        self.stalls.contains_key(&link)
-    }
-
-    pub(super) fn stall_of(&mut self, link: ClientConnId) -> Option<&mut Stall> {
-        self.stalls.get_mut(&link)
-    }
-
-    pub(super) fn hold(&mut self, link: ClientConnId, msg: ToClient) {
-        self.held.push((link, msg));
-    }
-
-    pub(super) fn forget(&mut self, link: ClientConnId) {
-        self.stalls.remove(&link);
-    }
-}
 
 impl Servers {
     /// Delivers the messages of a step, the events first.

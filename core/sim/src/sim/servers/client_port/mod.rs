@@ -1,6 +1,6 @@
 //! The client port of simulated servers.
 
-pub(in crate::sim) mod lag;
+mod lag;
 
 use crate::sim::clients::Clients;
 use crate::sim::context::Context;

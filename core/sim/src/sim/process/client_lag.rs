@@ -1,0 +1,47 @@
+//! What waits at the client connections of a server that lag behind it.
+
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use core::time::Duration;
+use zebu_protocol::client_conn::Message;
+use zebu_protocol::collections::BTreeMap;
+use zebu_protocol::effect::ToClient;
+use zebu_protocol::id::ClientConnId;
+use zebu_protocol::wire::client::Request;
+
+/// What waits for the client connections of one server.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ClientLag {
+    /// The messages of the current step.
+    pub held: Vec<(ClientConnId, ToClient)>,
+    pub stalls: BTreeMap<ClientConnId, Stall>,
+    /// How long the next read stalls, if that is not left to chance.
+    pub next_stall: Option<Duration>,
+}
+
+/// The read before which a connection has stalled, and what has arrived since.
+#[derive(Clone, Debug)]
+pub(crate) struct Stall {
+    pub read: (i32, Request),
+    pub messages: VecDeque<Message>,
+    pub frames: Vec<Bytes>,
+}
+
+impl ClientLag {
+    pub fn is_stalled(&self, link: ClientConnId) -> bool {
+        self.stalls.contains_key(&link)
+    }
+
+    pub fn stall_of(&mut self, link: ClientConnId) -> Option<&mut Stall> {
+        self.stalls.get_mut(&link)
+    }
+
+    pub fn hold(&mut self, link: ClientConnId, msg: ToClient) {
+        self.held.push((link, msg));
+    }
+
+    pub fn forget(&mut self, link: ClientConnId) {
+        self.stalls.remove(&link);
+    }
+}
