@@ -167,7 +167,7 @@ impl Flow {
                         message: &earlier.message,
                     });
                     let cause = self.causes.of(*from, *to, message, arrivals);
-                    let message = message.clone();
+                    let message = self.shared(message);
 
                     self.open.insert(*id, self.messages.len());
                     let (from, to) = (*from, *to);
@@ -212,6 +212,14 @@ impl Flow {
         }
     }
 
+    /// Equal messages go to all followers and come back from them. A long run fits into memory only if they are stored once.
+    fn shared(&self, message: &Arc<Message>) -> Arc<Message> {
+        const COMPARED: usize = 32;
+
+        let mut recent = self.messages.iter().rev().take(COMPARED).map(|earlier| &earlier.message);
+        recent.find(|earlier| *earlier == message).unwrap_or(message).clone()
+    }
+
     fn ended(&mut self, id: u64, end: End) {
         if let Some(message) = self.open.remove(&id).and_then(|i| self.messages.get_mut(i)) {
             message.end = Some(end);
@@ -219,7 +227,7 @@ impl Flow {
     }
 
     pub fn bytes(&self) -> usize {
-        let (message, count) = (size_of::<SentMessage>() + size_of::<Message>() + 40, size_of::<(u64, Counts)>());
+        let (message, count) = (size_of::<SentMessage>() + 40, size_of::<(u64, Counts)>());
         self.messages.len() * message + self.counts.len() * count + self.writes.len() * (size_of::<Write>() + 32)
     }
 
@@ -348,6 +356,12 @@ mod tests {
         sent(&mut f, 8, 13, s(3), s(5));
         arrived(&mut f, 9, 13, s(3), s(5));
         f
+    }
+
+    #[test]
+    fn equal_messages_are_stored_once() {
+        let flow = chain();
+        assert_eq!(Arc::strong_count(&flow.messages[0].message), flow.messages.len());
     }
 
     #[test]
