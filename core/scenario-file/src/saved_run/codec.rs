@@ -23,7 +23,8 @@ const MAX_COMMANDS: usize = 2_000;
 const MAX_BRANCHES: usize = 24;
 const MAX_BOOKMARKS: usize = 50;
 const MAX_NAME_CHARS: usize = 80;
-const MAX_REQUEST_BYTES: usize = 400;
+/// The lab's fields take 400 characters of up to three bytes, and a form puts a path before them.
+const MAX_REQUEST_BYTES: usize = 4_000;
 
 /// The stored form. Its names are short to keep links short.
 #[derive(Default, Serialize, Deserialize)]

@@ -150,3 +150,13 @@ fn dragging_ends_when_the_slider_rests() {
     state.reduce(Action::StepBack);
     assert!(!state.playback.is_dragging(), "another change ends it at once");
 }
+
+#[test]
+fn a_saved_run_opens_with_the_longest_request_that_can_be_typed() {
+    let mut state = State::new(Lang::Zh);
+    let line = format!("create /{0} {0}", "数".repeat(400));
+    state.reduce(Action::Ask { client: zebu_core::sim::command::ClientId(0), via: None, line: line.clone() });
+
+    let read = zebu_scenario_file::saved_run::SavedRun::from_link(&state.run().to_link()).unwrap();
+    assert!(read.to_json().to_string().contains(&line));
+}
