@@ -7,7 +7,7 @@ use zebu_client::client::Ending;
 use zebu_client::client::operation::Operation;
 use zebu_protocol::error::ZkError;
 use zebu_protocol::id::Zxid;
-use zebu_protocol::wire::client::{Outcome, Request, Response};
+use zebu_protocol::wire::client::{OpResult, Outcome, Request, Response};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClientRequest {
@@ -81,6 +81,19 @@ impl ClientResponse {
 
     pub fn error(&self) -> Option<ZkError> {
         if let ClientResponse::Error(error) = self { Some(*error) } else { None }
+    }
+
+    /// Why nothing of a multi was done. Its response is a success on the wire, with an error for each operation.
+    pub fn rollback(&self) -> Option<ZkError> {
+        let ClientResponse::Success(Response::Multi(results)) = self else { return None };
+
+        let mut cause = None;
+        for result in results {
+            let OpResult::Error(code) = result else { return None };
+            // Those before the cause have the code 0.
+            cause = cause.or(ZkError::from_code(*code));
+        }
+        cause
     }
 
     /// The transaction that another protocol has decided.

@@ -364,7 +364,9 @@ impl Facts<'_> {
 
     fn answered(&self) -> Option<Consequence> {
         self.events.iter().find_map(|event| match event {
-            TraceEvent::Answered { error, .. } => Some(Consequence::IsAnswered { has_failed: error.is_some() }),
+            TraceEvent::Answered { error, response, .. } => {
+                Some(Consequence::IsAnswered { has_failed: error.or(response.rollback()).is_some() })
+            }
             _ => None,
         })
     }

@@ -189,11 +189,12 @@ impl Flow {
             TraceEvent::Asked { client, request, .. } => {
                 self.asked.entry(*client).or_default().push_back((moment, record.at, request.line.clone()));
             }
-            TraceEvent::Answered { client, request, error, .. } => {
+            TraceEvent::Answered { client, request, response, .. } => {
                 let asked = self.asked.entry(*client).or_default();
                 let place = asked.iter().position(|(_, _, line)| *line == request.line);
                 if let Some((_, at, line)) = place.and_then(|i| asked.remove(i))
-                    && error.is_none()
+                    && !response.has_failed()
+                    && response.rollback().is_none()
                     && request.operation().is_some_and(Operation::is_write)
                 {
                     let micros = record.at.0.saturating_sub(at.0);

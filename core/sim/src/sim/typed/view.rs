@@ -252,9 +252,13 @@ impl TranscriptEntry {
         self.response().is_some_and(ClientResponse::has_failed)
     }
 
+    pub fn is_rolled_back(&self) -> bool {
+        self.response().and_then(ClientResponse::rollback).is_some()
+    }
+
     /// The request, if the client knows that it has succeeded.
     pub fn confirmed(&self) -> Option<&ClientRequest> {
-        if self.response()?.has_failed() { None } else { self.request() }
+        if self.response()?.has_failed() || self.is_rolled_back() { None } else { self.request() }
     }
 
     pub(crate) fn answer(&mut self, response: Arc<ClientResponse>) {

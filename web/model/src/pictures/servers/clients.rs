@@ -240,7 +240,10 @@ fn result(t: &Texts, client: &ClientView) -> (String, &'static str) {
         (_, Some(TranscriptEntry::Request(_, Some(response)))) if response.has_failed() => {
             (error(t, response), "alarm-text")
         }
-        (_, Some(entry)) => (answer(t, entry), "good-text"),
+        (_, Some(entry)) => match entry.response().and_then(ClientResponse::rollback) {
+            Some(cause) => (error(t, &ClientResponse::Error(cause)), "alarm-text"),
+            None => (answer(t, entry), "good-text"),
+        },
         (_, None) => (t.t(if client.connected { Key::ClientConnected } else { Key::ClientConnecting }), "soft-text"),
     }
 }

@@ -87,6 +87,20 @@ fn a_minority_gets_too_few_acks_and_the_majority_begins_an_epoch() {
 }
 
 #[test]
+fn a_multi_that_is_rolled_back_is_not_shown_or_counted_as_done() {
+    for (line, is_done) in
+        [("multi create /a 1 ; delete /b ; create /c", false), ("multi create /a 1 ; delete /a", true)]
+    {
+        let mut state = elected("servers=3");
+        ask(&mut state, 0, 1, line);
+        step_until(&mut state, |state| state.view().clients[0].transcript[0].response().is_some());
+
+        let writes = state.timeline().history().flow().counts(u64::MAX).writes;
+        assert_eq!((shown(&state).contains("done"), writes), (is_done, is_done.into()), "{}", shown(&state));
+    }
+}
+
+#[test]
 fn only_a_complete_cut_makes_an_island() {
     let mut state = elected("servers=3");
     let cut = |from, to, both| Action::Command(Command::Cut { from: ServerId(from), to: ServerId(to), both });

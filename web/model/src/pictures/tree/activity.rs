@@ -149,7 +149,8 @@ fn last_request<'a>(scene: &Scene<'a>, newest: &Replica<'_>, client: &'a ClientV
         return None;
     }
 
-    let (asked, answer, has_failed) = (last.request()?, last.response(), last.has_failed());
+    let (asked, answer) = (last.request()?, last.response());
+    let has_failed = last.has_failed() || last.is_rolled_back();
     let mut request = Request { asked, answer, has_failed, error: None, is_recent: answer.is_none(), is_stale: false };
     let answered = past(scene).enumerate().find_map(|(age, entry)| match &*entry.what {
         TraceEvent::Answered { client: to, error, zxid, .. } if *to == client.id => Some((age, *error, *zxid)),

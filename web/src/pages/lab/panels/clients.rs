@@ -103,7 +103,7 @@ fn exchange(t: &Texts, entry: &TranscriptEntry) -> Html {
             html! { <li class="event">{ code(messages::watch_event(t, event)) }</li> }
         }
         TranscriptEntry::Request(request, response) => html! {
-            <li class={classes!(entry.has_failed().then_some("failed"))}>
+            <li class={classes!((entry.has_failed() || entry.is_rolled_back()).then_some("failed"))}>
                 { folded(members::brief_request(t, request), request.line.to_string(), code) }
                 if let Some(response) = response {
                     { folded(members::brief_response(t, response), responses::whole(t, response), answer) }
