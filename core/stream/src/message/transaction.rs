@@ -61,19 +61,31 @@ impl Transaction {
         matches!(self, Transaction::OpenSession | Transaction::CloseSession)
     }
 
-    /// The operations of a multi, or else the transaction itself.
-    pub fn parts(&self) -> &[Transaction] {
-        if let Transaction::Multi(parts) = self { parts } else { core::slice::from_ref(self) }
+    /// Whether it changes nothing because of an error. A failed multi is logged with its operations before the error.
+    pub fn is_refusal(&self) -> bool {
+        match self {
+            Transaction::Multi(parts) => parts.contains(&Transaction::Error),
+            other => *other == Transaction::Error,
+        }
     }
 
-    /// The first znode that it names.
+    /// The operations that take effect: those of a multi, or else the transaction itself.
+    pub fn parts(&self) -> &[Transaction] {
+        match self {
+            _ if self.is_refusal() => &[],
+            Transaction::Multi(parts) => parts,
+            single => core::slice::from_ref(single),
+        }
+    }
+
+    /// The first znode that it changes or checks.
     pub fn path(&self) -> Option<&str> {
         match self {
             Transaction::Write { path, .. }
             | Transaction::Delete(path)
             | Transaction::SetAcl(path)
             | Transaction::Check(path) => Some(path),
-            Transaction::Multi(parts) => parts.iter().find_map(Transaction::path),
+            Transaction::Multi(_) => self.parts().iter().find_map(Transaction::path),
             Transaction::OpenSession
             | Transaction::CloseSession
             | Transaction::Error

@@ -76,10 +76,12 @@ pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
         TraceEvent::Asked { client: c, server: None, request } => {
             (t.fill(Key::EventAskedNowhere, &[("c", c), ("line", &brief(request))]), String::new())
         }
-        TraceEvent::Answered { client: c, request, error: Some(e), .. } => (
-            t.fill(Key::EventRefused, &[("c", c), ("answer", &responses::error(t, *e))]),
-            t.fill(Key::EventRefusedWhy, &[("line", &brief(request))]),
-        ),
+        TraceEvent::Answered { client: c, request, response, error, .. } if error.or(response.rollback()).is_some() => {
+            (
+                t.fill(Key::EventRefused, &[("c", c), ("answer", &responses::response(t, response))]),
+                t.fill(Key::EventRefusedWhy, &[("line", &brief(request))]),
+            )
+        }
         // The response to a write lists all fields of the znode, which say nothing that a headline needs.
         TraceEvent::Answered { client: c, request, response, .. }
             if request.is(Operation::Set) && matches!(**response, ClientResponse::Success(_)) =>

@@ -75,6 +75,7 @@ pub fn transaction(t: &Texts, entry: &Transaction) -> String {
         Transaction::OpenSession => t.t(Key::LabelSessionOpened),
         Transaction::CloseSession => t.t(Key::LabelSessionClosed),
         Transaction::Error => t.t(Key::LabelRefusal),
+        Transaction::Multi(_) if entry.is_refusal() => t.t(Key::LabelRefusal),
         Transaction::Multi(parts) => parts.iter().map(|part| transaction(t, part)).collect::<Vec<_>>().join(" "),
         Transaction::Value(value) => value.clone(),
         Transaction::Unreadable => "?".into(),

@@ -224,7 +224,7 @@ impl Canvas<'_> {
             }
             (None, Transaction::Write { path, .. }) if path.starts_with(LOAD_ZNODE) => t.t(Key::SiteWrite),
             (None, Transaction::Write { path, .. }) if path == "/zookeeper/config" => t.t(Key::ServerMembers),
-            (_, Transaction::Error) => t.t(Key::LogsRefusal),
+            _ if transaction.is_refusal() => t.t(Key::LogsRefusal),
             (_, Transaction::OpenSession | Transaction::CloseSession) => t.t(Key::ServerSession),
             _ => messages::transaction(t, transaction),
         }

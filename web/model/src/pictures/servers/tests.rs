@@ -101,6 +101,26 @@ fn a_multi_that_is_rolled_back_is_not_shown_or_counted_as_done() {
 }
 
 #[test]
+fn no_picture_shows_the_writes_of_a_failed_multi() {
+    use crate::action::View;
+
+    let mut state = elected("servers=3");
+    for line in ["create /taken", "multi create /a 50 ; create /taken"] {
+        ask(&mut state, 0, 1, line);
+        step_until(&mut state, |state| state.view().clients[0].waiting.is_none());
+    }
+
+    for view in [View::Servers, View::Logs] {
+        let words = crate::drawing::check::words(&state.scene().draw(view));
+        assert!(words.contains("refusal") && !words.contains("/a=50"), "{words}");
+    }
+
+    let scene = crate::pictures::Scene { recent: state.scene().events, ..state.scene() };
+    let znodes = crate::drawing::check::words(&scene.draw(View::Tree));
+    assert!(znodes.contains("refused") && !znodes.contains("doesn't exist"), "{znodes}");
+}
+
+#[test]
 fn only_a_complete_cut_makes_an_island() {
     let mut state = elected("servers=3");
     let cut = |from, to, both| Action::Command(Command::Cut { from: ServerId(from), to: ServerId(to), both });

@@ -10,10 +10,11 @@ use zebu_core::id::{SessionId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::recipe::{Kind, RecipeView, State};
 use zebu_core::sim::command::ClientId;
-use zebu_core::typed::message::{ClientRequest, ClientResponse, Operation};
+use zebu_core::typed::message::{ClientRequest, ClientResponse, Operation, path_of};
 use zebu_core::typed::trace::TraceEvent;
 use zebu_core::typed::view::ClientView;
 use zebu_core::typed::view::TranscriptEntry;
+use zebu_core::wire::client as wire;
 use zebu_core::wire::client::{EventKind, WatchType};
 
 /// The number of past events that are searched, so that a long run costs no more than a short one.
@@ -134,7 +135,20 @@ fn requested(request: &Request<'_>) -> Option<(String, Tie)> {
     // Only the answer has the name of a sequential znode.
     let created = request.answer.and_then(ClientResponse::path);
     let is_refused = request.has_failed && request.error.is_none_or(is_refusal);
-    Some((created.or(names::path_in(request.asked))?.into(), if is_refused { Tie::Refused } else { Tie::Requests }))
+    Some((
+        created.or(failed_in_multi(request)).or(names::path_in(request.asked))?.into(),
+        if is_refused { Tie::Refused } else { Tie::Requests },
+    ))
+}
+
+/// The znode of the operation that has made a multi fail.
+fn failed_in_multi<'a>(request: &Request<'a>) -> Option<&'a str> {
+    let wire::Request::Multi { ops } = request.asked.parsed.as_deref()? else { return None };
+    let ClientResponse::Success(wire::Response::Multi(results)) = request.answer? else { return None };
+
+    let cause = wire::OpResult::Error(request.answer?.rollback()?.code());
+    let (operation, _) = ops.iter().zip(results).find(|(_, result)| **result == cause)?;
+    path_of(operation).filter(|named| zebu_core::tree::path::validate(named).is_ok())
 }
 
 /// The persistent znode that a recipe has got for its client.

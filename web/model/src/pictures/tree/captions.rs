@@ -98,7 +98,7 @@ fn reconnection(facts: &Facts<'_>, client: &ClientView) -> Option<Line> {
 /// That several requests were just refused.
 fn refusals(facts: &Facts<'_>, of: &ClientView) -> Option<Line> {
     let errors = facts.scene.recent.iter().filter_map(|entry| match &*entry.what {
-        TraceEvent::Answered { client, error, .. } if *client == of.id => *error,
+        TraceEvent::Answered { client, error, response, .. } if *client == of.id => error.or(response.rollback()),
         _ => None,
     });
     let count = errors.filter(|error| activity::is_refusal(*error)).count();

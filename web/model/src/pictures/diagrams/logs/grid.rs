@@ -133,7 +133,7 @@ fn shortened(scene: &Scene<'_>, transaction: &Transaction) -> String {
     let label = messages::transaction(scene.texts, transaction);
     let path = label.split('=').next().unwrap_or_default().chars().count();
     match transaction {
-        Transaction::Error => scene.texts.t(Key::LogsRefusal),
+        _ if transaction.is_refusal() => scene.texts.t(Key::LogsRefusal),
         Transaction::OpenSession => scene.texts.t(Key::LogsSessionOpened),
         Transaction::CloseSession => scene.texts.t(Key::LogsSessionClosed),
         _ if path <= KEPT + 3 => label,
