@@ -14,6 +14,8 @@ mod fields;
 mod flights;
 mod format;
 #[doc(hidden)]
+pub mod label;
+#[doc(hidden)]
 pub mod message;
 pub mod origin;
 mod record;

@@ -2,6 +2,7 @@
 
 use crate::annex::Annex;
 use crate::client::{ClientId, ClientView};
+use crate::label::{self, Described};
 use crate::message::{Message, MessageKind};
 use crate::origin::Origin;
 use crate::settings::Settings;
@@ -224,23 +225,16 @@ pub struct ServerMessage {
 impl ServerMessage {
     /// Describes a packet of a quorum connection.
     pub fn of_packet(peer: ServerId, packet: &PeerMsg) -> ServerMessage {
-        ServerMessage::new(peer, &Message::of_packet(packet))
+        ServerMessage::new(peer, label::packet(packet))
     }
 
     /// Describes a notification.
     pub fn of_vote(peer: ServerId, notification: &Notification) -> ServerMessage {
-        ServerMessage::new(peer, &Message::of_vote(notification))
+        ServerMessage::new(peer, label::vote(notification))
     }
 
-    fn new(peer: ServerId, message: &Message) -> ServerMessage {
-        ServerMessage {
-            peer,
-            kind: message.kind.name().into(),
-            label: message.subject.label(),
-            epoch: message.epoch,
-            reply: message.is_reply,
-            heartbeat: message.is_heartbeat,
-        }
+    fn new(peer: ServerId, Described { kind, label, epoch, reply, heartbeat }: Described) -> ServerMessage {
+        ServerMessage { peer, kind, label, epoch, reply, heartbeat }
     }
 
     #[doc(hidden)]
