@@ -70,6 +70,7 @@ impl Wording<'_> {
         let mut cells = self.view.servers.iter().flat_map(|server| server.log.iter().rev());
         match cells.find(|cell| cell.zxid == zxid) {
             Some(cell) if cell.transaction.path().is_some() => messages::transaction(self.texts, &cell.transaction),
+            Some(cell) if cell.transaction.is_refusal() => self.texts.t(Key::LogsRefusal),
             Some(_) | None => zxid.to_string(),
         }
     }

@@ -115,6 +115,9 @@ fn no_picture_shows_the_writes_of_a_failed_multi() {
         assert!(words.contains("refusal") && !words.contains("/a=50"), "{words}");
     }
 
+    let wording = crate::follow::wording::Wording { texts: &state.texts, view: state.view() };
+    assert_eq!(wording.write(state.view().servers[0].logged), "refusal");
+
     let scene = crate::pictures::Scene { recent: state.scene().events, ..state.scene() };
     let znodes = crate::drawing::check::words(&scene.draw(View::Tree));
     assert!(znodes.contains("refused") && !znodes.contains("doesn't exist"), "{znodes}");
