@@ -134,7 +134,8 @@ pub(super) fn is_refusal(error: ZkError) -> bool {
 fn requested(request: &Request<'_>) -> Option<(String, Tie)> {
     // Only the answer has the name of a sequential znode.
     let created = request.answer.and_then(ClientResponse::path);
-    let is_refused = request.has_failed && request.error.is_none_or(is_refusal);
+    let error = request.error.or(request.answer.and_then(ClientResponse::rollback));
+    let is_refused = request.has_failed && error.is_none_or(is_refusal);
     Some((
         created.or(failed_in_multi(request)).or(names::path_in(request.asked))?.into(),
         if is_refused { Tie::Refused } else { Tie::Requests },
