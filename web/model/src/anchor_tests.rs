@@ -74,7 +74,7 @@ fn lesson() -> Value {
         (import(&scenario_file::read(&file).unwrap()).unwrap(), State::after(Action::OpenFile(file)));
     for holds in [LEADS, HAS_COMMITTED, LEADS_AGAIN] {
         step_until(&mut state, holds);
-        DraftEdit::AddPassage(View::Servers).apply(&mut draft, None, state.timeline().moment()).unwrap();
+        DraftEdit::AddPassage(View::Stage).apply(&mut draft, None, state.timeline().moment()).unwrap();
     }
     serde_json::from_str(&export(&draft).unwrap()).unwrap()
 }

@@ -108,7 +108,7 @@ impl App {
         let needs_stream = state.view_options.view.needs_stream();
         let left_out = knowledge::without_details(state.playback.mirror().filter(|_| needs_stream));
         let has_gestures =
-            state.scenario().is_none() && state.view_options.view == View::Servers && state.mode.takes_commands();
+            state.scenario().is_none() && state.view_options.view == View::Stage && state.mode.takes_commands();
 
         html! {
             <>

@@ -20,9 +20,9 @@ use zebu_lab_model::geometry::Point;
 use zebu_lab_model::live::knowledge;
 use zebu_lab_model::pictures::labelled::Labelled;
 use zebu_lab_model::pictures::legend::Legend as LegendModel;
-use zebu_lab_model::pictures::servers::layout::LayoutCache;
-use zebu_lab_model::pictures::servers::{Marks, Stage as StageModel, home, seat, subject};
 use zebu_lab_model::pictures::spacetime::{Diagram, TEXT};
+use zebu_lab_model::pictures::stage::layout::LayoutCache;
+use zebu_lab_model::pictures::stage::{Marks, Stage as StageModel, home, seat, subject};
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::Live;
 use zebu_lab_model::texts::captions;
@@ -58,7 +58,7 @@ impl App {
         let s = &self.state;
         let glides = !s.playback.jumped && !self.is_too_fast() && !self.reduced.holds();
         match s.view_options.view {
-            View::Servers => html! {
+            View::Stage => html! {
                 <Stage stage={self.stage.clone()} {glides} packets={self.painter.root()}/>
             },
             View::Seat => with_messages(&self.stage, glides, self.painter.root()),
@@ -134,7 +134,7 @@ impl App {
 
     fn shown_drawing(&self) -> Drawing {
         match self.state.view_options.view {
-            View::Servers => self.stage.drawing.clone(),
+            View::Stage => self.stage.drawing.clone(),
             view => self.state.scene().draw(view),
         }
     }
@@ -166,7 +166,7 @@ impl App {
     }
 
     pub(super) fn legend(&self) -> LegendModel {
-        let has_messages = self.state.view_options.view == View::Servers;
+        let has_messages = self.state.view_options.view == View::Stage;
         LegendModel::new(&self.shown_drawing(), if has_messages { &self.state.view().flights } else { &[] })
     }
 

@@ -8,7 +8,7 @@ use zebu_lab_model::history::messages::Side;
 use zebu_lab_model::pictures::labelled::Labelled;
 use zebu_lab_model::pictures::packets::message_path::pill;
 use zebu_lab_model::pictures::packets::{DOT, Dots, Layer, Look, Motion, Shown, Sprite, SpriteUpdate};
-use zebu_lab_model::pictures::servers::Stage;
+use zebu_lab_model::pictures::stage::Stage;
 
 const SVG: &str = "http://www.w3.org/2000/svg";
 

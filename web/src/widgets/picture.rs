@@ -6,7 +6,7 @@ use std::rc::Rc;
 use yew::prelude::*;
 use zebu_lab_model::drawing::{Anchor, Drawing, Group, Shape, ShapeKind, glide};
 use zebu_lab_model::geometry::Point;
-use zebu_lab_model::pictures::servers::Stage;
+use zebu_lab_model::pictures::stage::Stage;
 
 #[derive(Properties, PartialEq)]
 pub struct Props {

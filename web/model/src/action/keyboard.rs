@@ -42,7 +42,7 @@ pub fn action(key: &str, shift: bool, focus: Focus, dialog: Option<Dialog>) -> O
         "b" => Action::Black,
         "x" => Action::View(ViewAction::Laser),
         "t" => Action::View(ViewAction::Show(View::SpaceTime)),
-        "r" => Action::View(ViewAction::Show(View::Servers)),
+        "r" => Action::View(ViewAction::Show(View::Stage)),
         "m" => Action::NextMessage,
         "k" => Action::KillSelected,
         "f" => Action::FreezeSelected,

@@ -10,7 +10,7 @@ use zebu_core::sim::spec::Protocol;
 pub enum View {
     /// Servers, clients, links and messages.
     #[default]
-    Servers,
+    Stage,
     /// The znodes, with sessions, watches and recipes.
     Tree,
     /// The logs, aligned in a grid.
@@ -46,7 +46,7 @@ pub enum View {
 impl View {
     /// The views that any run offers, in their order.
     pub const ALL: [View; 12] = [
-        View::Servers,
+        View::Stage,
         View::Tree,
         View::Participants,
         View::Promises,
@@ -66,7 +66,7 @@ impl View {
         View::Tree,
         View::Applications,
         View::Incidents,
-        View::Servers,
+        View::Stage,
         View::Logs,
         View::SpaceTime,
         View::Votes,
@@ -77,7 +77,7 @@ impl View {
 
     /// Whether it shows what only the event stream of a real server has.
     pub fn needs_stream(self) -> bool {
-        !(self == View::Servers || self.is_for_operators())
+        !(self == View::Stage || self.is_for_operators())
     }
 
     /// Whether it is about an ensemble's work, and not about the protocol.
@@ -93,7 +93,7 @@ impl View {
     /// Its name in scenario files, style rules and the keys of texts.
     pub fn name(self) -> &'static str {
         match self {
-            View::Servers => "servers",
+            View::Stage => "servers",
             View::Tree => "tree",
             View::Logs => "logs",
             View::Votes => "votes",
@@ -114,7 +114,7 @@ impl View {
 
     pub fn title(self, texts: &Texts) -> String {
         texts.t(match self {
-            View::Servers => Key::ViewServers,
+            View::Stage => Key::ViewServers,
             View::Tree => Key::ViewTree,
             View::Logs => Key::ViewLogs,
             View::Votes => Key::ViewVotes,
@@ -138,7 +138,7 @@ impl View {
         let is_commit = matches!(protocol, Protocol::TwoPhaseCommit | Protocol::ThreePhaseCommit);
         let is_paxos = matches!(protocol, Protocol::Paxos { .. });
         match self {
-            View::Servers | View::OneMessage | View::SpaceTime | View::Logs | View::Timers => true,
+            View::Stage | View::OneMessage | View::SpaceTime | View::Logs | View::Timers => true,
             View::Tree | View::Votes | View::Disk | View::Zxid | View::Seat => protocol.is_zookeeper(),
             View::Majorities => !is_commit,
             View::Participants => is_commit,

@@ -69,7 +69,7 @@ pub struct ViewOptions {
 impl Default for ViewOptions {
     fn default() -> ViewOptions {
         ViewOptions {
-            view: View::Servers,
+            view: View::Stage,
             highlight: Highlight::default(),
             tree: TreeOptions::default(),
             pick: None,
@@ -157,7 +157,7 @@ impl ViewOptions {
             self.you = None;
             self.given_up = false;
             self.moved.clear();
-            self.view = View::Servers;
+            self.view = View::Stage;
         }
     }
 }

@@ -41,7 +41,7 @@ pub fn import(lesson: &Lesson) -> Result<Draft, ImportError> {
     for (index, (step, end)) in run.steps().iter().zip(ends).enumerate() {
         let show = written(step);
         if let Some(caption) = step.note.clone() {
-            let view = storyboard.passage(draft.passages.len() + 1).map_or(View::Servers, |show| show.view);
+            let view = storyboard.passage(draft.passages.len() + 1).map_or(View::Stage, |show| show.view);
             let (view, highlight) = (view.name().into(), show["highlight"].clone());
             let (question, textbook) = (step.predict.clone(), step.textbook.clone());
             draft.passages.push(Passage { end, caption, view, highlight, question, textbook });

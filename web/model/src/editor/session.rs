@@ -231,7 +231,7 @@ impl Editor {
         (self.selected, self.typing) = (passage.and(index), None);
 
         let view =
-            passage.or(draft.passages.first()).and_then(|passage| view_named(&passage.view)).unwrap_or(View::Servers);
+            passage.or(draft.passages.first()).and_then(|passage| view_named(&passage.view)).unwrap_or(View::Stage);
         state.reduce(Action::View(ViewAction::Show(view)));
         state.reduce(Action::Seek(passage.map_or(draft.first_moment(), |passage| passage.end)));
     }

@@ -140,7 +140,7 @@ fn every_lesson_keeps_its_run_when_captions_are_added_anywhere() {
         let name = lesson.run.name().to_owned();
         let mut draft = import(&lesson).unwrap_or_else(|error| panic!("{name}: {error:?}"));
         for moment in (draft.first_moment() + 1..draft.recording.end).step_by(23) {
-            let added = DraftEdit::AddPassage(View::Servers).apply(&mut draft, None, moment);
+            let added = DraftEdit::AddPassage(View::Stage).apply(&mut draft, None, moment);
             assert!(matches!(added, Ok(_) | Err(Key::EditorRefusedTaken)));
         }
 

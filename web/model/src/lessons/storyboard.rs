@@ -63,7 +63,7 @@ impl Storyboard {
 
         for (index, step) in run.steps().iter().enumerate() {
             let view =
-                storyboard.passages.last().or(storyboard.opening.as_ref()).map_or(View::Servers, |before| before.view);
+                storyboard.passages.last().or(storyboard.opening.as_ref()).map_or(View::Stage, |before| before.view);
             let mut show = Show { view, highlight: Highlight::default() };
 
             let written = written(step);

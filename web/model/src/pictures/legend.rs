@@ -99,7 +99,7 @@ pub fn explanation(kind: MessageKind) -> Key {
 mod tests {
     use super::*;
     use crate::pictures::sample::five;
-    use crate::pictures::servers::tests::stage_of;
+    use crate::pictures::stage::tests::stage_of;
 
     use zebu_core::typed::view::DisplayState;
 

@@ -11,8 +11,8 @@ pub mod packets;
 pub mod quorum_rule;
 #[cfg(test)]
 pub(crate) mod sample;
-pub mod servers;
 pub mod spacetime;
+pub mod stage;
 pub(crate) mod timer_arc;
 pub mod tree;
 pub mod vote_board;
@@ -111,10 +111,10 @@ impl Scene<'_> {
             View::Tree => tree::draw(self),
 
             // The last three scroll, and have their own components.
-            View::Servers | View::SpaceTime | View::Health | View::Applications | View::Incidents => {
-                return servers::Stage::still(self).drawing;
+            View::Stage | View::SpaceTime | View::Health | View::Applications | View::Incidents => {
+                return stage::Stage::still(self).drawing;
             }
-            View::Seat => return servers::seat::stage(self).drawing,
+            View::Seat => return stage::seat::stage(self).drawing,
 
             View::OneMessage => follow::draw(self),
             View::Logs => diagrams::logs::draw(self),

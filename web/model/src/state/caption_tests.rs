@@ -138,7 +138,7 @@ fn the_stage_draws_no_conclusion_while_a_question_is_open() {
         while state.question().is_none() && state.finish_passage() {}
 
         let tells = |scene: Scene<'_>| {
-            check::words(&Scene { size: (1920.0, 760.0), ..scene }.draw(View::Servers)).contains(answer)
+            check::words(&Scene { size: (1920.0, 760.0), ..scene }.draw(View::Stage)).contains(answer)
         };
         assert!(!tells(state.scene()), "{name}");
         assert!(tells(Scene { is_asking: false, ..state.scene() }), "{name}");

@@ -4,8 +4,8 @@ use super::Onward;
 use crate::action::{Action, TimeAction, View};
 use crate::drawing::{Group, check, glide};
 use crate::pictures::Scene;
-use crate::pictures::servers::layout::LayoutCache;
-use crate::pictures::servers::{Marks, Stage};
+use crate::pictures::stage::layout::LayoutCache;
+use crate::pictures::stage::{Marks, Stage};
 use crate::state::State;
 use crate::texts::Lang;
 use zebu_core::config::BrokenRule;
@@ -36,10 +36,10 @@ fn the_timeout_of_a_leader_without_a_majority_only_shrinks() {
 #[test]
 fn the_meter_forgets_an_election_when_the_leader_loses_links() {
     let mut state = State::at("#/s/exercise-two-leaders?run=end");
-    assert!(text_in(&state, View::Servers).contains("Server 5 is elected"));
+    assert!(text_in(&state, View::Stage).contains("Server 5 is elected"));
 
     (2..=4).for_each(|to| state.act(Action::Command(Command::Cut { from: ServerId(5), to: ServerId(to), both: true })));
-    assert!(!text_in(&state, View::Servers).contains("Server 5 is elected"));
+    assert!(!text_in(&state, View::Stage).contains("Server 5 is elected"));
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn a_commit_without_a_quorum_is_shown_as_a_fault() {
     state.act(Action::Command(Command::Break { rule: Some(BrokenRule::CommitWithoutQuorum) }));
     state.act(Action::Ask { client: ClientId(0), via: None, line: "create /x 1".into() });
     state.act(Action::Time(TimeAction::Skip(1)));
-    assert!(text_in(&state, View::Servers).contains("committed with only 1 of 3 needed ACKs"));
+    assert!(text_in(&state, View::Stage).contains("committed with only 1 of 3 needed ACKs"));
 }
 
 /// The numbers after `before` in a text, up to the end of its sentence.
@@ -73,7 +73,7 @@ fn headline_meter_and_cards_agree_at_every_event_of_runs_with_faults() {
                 _ => Action::Step,
             });
 
-            let (headline, picture) = (state.narrator().caption(), text_in(&state, View::Servers));
+            let (headline, picture) = (state.narrator().caption(), text_in(&state, View::Stage));
             let place = format!("seed {seed}, step {step}: {headline:?} {picture}");
             let server = |id: usize| &state.view().servers[id - 1];
             for id in (1..=5).filter(|id| picture.contains(&format!("Server {id} is elected"))) {
@@ -119,7 +119,7 @@ fn in_two_phase_commit_a_participant_that_has_not_voted_frees_the_others() {
     state.act(Action::Command(Command::Kill { server: coordinator }));
     state.act(Action::Time(TimeAction::Skip(2)));
 
-    let picture = text_in(&state, View::Servers);
+    let picture = text_in(&state, View::Stage);
     assert_eq!(picture.matches("aborted").count(), 3, "{picture}");
 }
 
@@ -170,12 +170,9 @@ fn the_epoch_has_one_name_at_a_time_while_islands_change() {
 
     let mut state = State::at("#/?step=300");
     state.act(Action::Partition("1,2,3 | 4,5".into()));
-    let before = state.scene().draw(View::Servers).root;
+    let before = state.scene().draw(View::Stage).root;
     state.act(Action::Command(Command::HealAll));
-    assert_eq!(
-        (names(&before), names(&glide::advance(&before, &state.scene().draw(View::Servers).root, 0.02))),
-        (2, 1)
-    );
+    assert_eq!((names(&before), names(&glide::advance(&before, &state.scene().draw(View::Stage).root, 0.02))), (2, 1));
 }
 
 #[test]

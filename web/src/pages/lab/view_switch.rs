@@ -10,7 +10,7 @@ use zebu_lab_model::action::{Action, View};
 use zebu_lab_model::texts::Key;
 
 /// The views that have a button in a simulation.
-const FIRST: [View; 3] = [View::Servers, View::Tree, View::Logs];
+const FIRST: [View; 3] = [View::Stage, View::Tree, View::Logs];
 
 #[derive(Properties, PartialEq)]
 pub struct Props {

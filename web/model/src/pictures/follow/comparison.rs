@@ -6,7 +6,7 @@ use crate::follow::Presentation;
 use crate::follow::reaction::Consequence;
 use crate::geometry::{Area, Point};
 use crate::pictures::colours::candidate_class;
-use crate::pictures::servers::islands::is_voter;
+use crate::pictures::stage::islands::is_voter;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::VoteCriterion;

@@ -2,8 +2,8 @@
 
 use crate::geometry::{Area, Point, Taken};
 use crate::pictures::Scene;
-use crate::pictures::servers::arrangement::Room;
-use crate::pictures::servers::home;
+use crate::pictures::stage::arrangement::Room;
+use crate::pictures::stage::home;
 use zebu_core::sim::command::ClientId;
 use zebu_core::typed::view::Place;
 

@@ -2,7 +2,7 @@
 
 use crate::drawing::text;
 use crate::geometry::{Area, Point};
-use crate::pictures::servers::Stage;
+use crate::pictures::stage::Stage;
 use zebu_core::typed::view::{Flight, Place};
 
 /// Where a message stops on a cut link, as a share of its path: just before the cross.

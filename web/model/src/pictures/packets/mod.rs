@@ -7,7 +7,7 @@ use crate::drawing::text::fit;
 use crate::geometry::{Area, Point, Taken};
 use crate::history::messages::Side;
 use crate::pictures::labelled::Labelled;
-use crate::pictures::servers::Stage;
+use crate::pictures::stage::Stage;
 use std::fmt::Write;
 use std::rc::Rc;
 use zebu_core::collections::{BTreeMap, BTreeSet, order};
@@ -527,7 +527,7 @@ fn last_name(label: &str) -> String {
 mod tests {
     use super::*;
     use crate::pictures::sample::{five, write};
-    use crate::pictures::servers::tests::stage_of;
+    use crate::pictures::stage::tests::stage_of;
     use crate::texts::{Lang, Texts};
     use std::sync::Arc;
     use zebu_core::id::{Epoch, ServerId, Zxid};

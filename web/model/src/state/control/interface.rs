@@ -46,7 +46,7 @@ impl State {
 
     pub(super) fn toggle_lasso(&mut self) {
         self.lasso = !self.lasso;
-        self.view_options.choose(ViewAction::Show(View::Servers));
+        self.view_options.choose(ViewAction::Show(View::Stage));
         self.menu = None;
     }
 

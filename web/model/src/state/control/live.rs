@@ -58,7 +58,7 @@ impl State {
             }
             LiveAction::Replay => {
                 if self.view_options.view.is_page() {
-                    self.view_options.view = View::Servers;
+                    self.view_options.view = View::Stage;
                 }
                 self.apply(live::replay(&self.playback.timeline));
             }
@@ -182,7 +182,7 @@ impl State {
     /// Shows the servers at a time of the wall clock, from the steps that the page has or else from the recording.
     fn show_time(&mut self, at_ms: i64) {
         let Some(moment) = self.mode.live_mut().and_then(|live| live.find_time(at_ms)) else { return };
-        let view = if self.playback.has_events() { View::Servers } else { View::Health };
+        let view = if self.playback.has_events() { View::Stage } else { View::Health };
         self.view_options.choose(ViewAction::Show(view));
         self.pause();
         self.seek(moment);

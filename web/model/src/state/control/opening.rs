@@ -28,7 +28,7 @@ impl State {
         let name = lesson.as_ref().map(|lesson| lesson.run.name());
         self.view_options.begin(name == self.scenario().map(Run::name) && setup.spec() == self.spec());
         if self.view_options.view.is_page() {
-            self.view_options.view = View::Servers;
+            self.view_options.view = View::Stage;
         }
 
         let plays = lesson.is_none();
@@ -178,7 +178,7 @@ impl State {
         self.dialog = None;
         self.begin(situation.setup(None), None);
         self.start_with_disks(&situation.running);
-        self.show_view(if situation.is_paxos() { View::Servers } else { View::Logs });
+        self.show_view(if situation.is_paxos() { View::Stage } else { View::Logs });
 
         if let Some(warning) = situation.warning(&Texts::about(self.texts.lang, self.spec().protocol)) {
             self.notify(Notice::new(Key::ExamWarning).with("warning", warning));

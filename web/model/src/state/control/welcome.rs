@@ -16,7 +16,7 @@ impl State {
     pub(super) fn open_welcome(&mut self) {
         self.begin_free();
         self.playback.player.set_speed(0);
-        self.view_options.view = View::Servers;
+        self.view_options.view = View::Stage;
         self.view_options.highlight = welcome::highlight();
 
         self.settle();

@@ -71,7 +71,7 @@ fn a_picture_holds_until_the_next_passage_begins() {
 #[test]
 fn a_lesson_can_open_with_a_picture_that_hides_the_first_answer() {
     let mut state = State::at_start_of("preallocated-log", Lang::En);
-    assert_eq!(state.view_options.view, View::Servers);
+    assert_eq!(state.view_options.view, View::Stage);
     state.finish_passage();
     assert_eq!(state.view_options.view, View::Disk);
 }
@@ -102,7 +102,7 @@ fn a_file_without_pictures_leaves_the_view_to_the_user() {
 fn the_first_screen_keeps_its_own_highlight() {
     let mut state = open(LOGS, "null");
     state.reduce(Action::Route(String::new()));
-    assert_eq!(shown(&state), (View::Servers, true));
+    assert_eq!(shown(&state), (View::Stage, true));
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn links_and_saved_runs_keep_the_pictures() {
     assert_eq!((other.view_options.view, &other.view_options.highlight), (View::Logs, &highlight));
 
     other.reduce(Action::Leave);
-    assert_eq!(shown(&other), (View::Servers, false));
+    assert_eq!(shown(&other), (View::Stage, false));
 }
 
 #[test]

@@ -15,8 +15,8 @@ use zebu_core::sim::fault::ActiveFaults;
 use zebu_core::typed::view::{ClientView, DisplayState, ServerView, WorldView};
 use zebu_lab_model::action::{Action, Panel, Target};
 use zebu_lab_model::geometry::Point;
-use zebu_lab_model::pictures::servers::gestures::move_to;
-use zebu_lab_model::pictures::servers::islands;
+use zebu_lab_model::pictures::stage::gestures::move_to;
+use zebu_lab_model::pictures::stage::islands;
 use zebu_lab_model::texts::{Key, Texts, capital, failures};
 
 /// The width of a menu, as in its style sheet, and its distance from the middle of its target.

@@ -13,8 +13,8 @@ use web_sys::Element;
 use yew::prelude::*;
 use zebu_lab_model::drawing::point;
 use zebu_lab_model::geometry::Point;
-use zebu_lab_model::pictures::servers::Stage as Model;
-use zebu_lab_model::pictures::servers::gestures::Gesture;
+use zebu_lab_model::pictures::stage::Stage as Model;
+use zebu_lab_model::pictures::stage::gestures::Gesture;
 
 #[derive(Properties, PartialEq)]
 pub struct Props {

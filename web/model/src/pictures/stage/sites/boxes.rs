@@ -4,10 +4,10 @@ use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::Area;
 use crate::pictures::colours::epoch_class;
-use crate::pictures::servers::Canvas;
-use crate::pictures::servers::islands::Island;
-use crate::pictures::servers::layout::{IslandPlace, METER};
-use crate::pictures::servers::site_plan::{NAME, ROW};
+use crate::pictures::stage::Canvas;
+use crate::pictures::stage::islands::Island;
+use crate::pictures::stage::layout::{IslandPlace, METER};
+use crate::pictures::stage::site_plan::{NAME, ROW};
 use crate::texts::Key;
 use zebu_core::sim::deployment::{Deployment, Location};
 use zebu_core::sim::load::{Obstacle, SiteClients};
@@ -18,7 +18,7 @@ use zebu_core::typed::view::DisplayState;
 const MAX_DOTS: u32 = 8;
 
 impl Canvas<'_> {
-    pub(in crate::pictures::servers) fn sites(&mut self, deployment: &Deployment, islands: &[Island<'_>]) -> Group {
+    pub(in crate::pictures::stage) fn sites(&mut self, deployment: &Deployment, islands: &[Island<'_>]) -> Group {
         let mut layer = Group::new("sites", "");
         let strength = |island: &&Island<'_>| (island.has_quorum(&self.rule), island.running_voters().len());
         if let Some((island, place)) = islands.iter().max_by_key(strength).zip(self.layout.islands.first()) {

@@ -2,9 +2,9 @@
 
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::Area;
-use crate::pictures::servers::Canvas;
-use crate::pictures::servers::islands::are_linked;
-use crate::pictures::servers::site_plan::ROW;
+use crate::pictures::stage::Canvas;
+use crate::pictures::stage::islands::are_linked;
+use crate::pictures::stage::site_plan::ROW;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::DeployedServer;
@@ -12,7 +12,7 @@ use zebu_core::typed::view::{DisplayState, ServerView};
 
 impl Canvas<'_> {
     /// Writes the lines that have room. The card's tooltip gets all of them.
-    pub(in crate::pictures::servers) fn describe(
+    pub(in crate::pictures::stage) fn describe(
         &self,
         card: &mut Group,
         server: &ServerView,
@@ -42,7 +42,7 @@ impl Canvas<'_> {
     }
 
     /// Whether a deployed server is cut off from several others, and reaches none. Its card says so, and not each link.
-    pub(in crate::pictures::servers) fn is_alone(&self, id: ServerId) -> bool {
+    pub(in crate::pictures::stage) fn is_alone(&self, id: ServerId) -> bool {
         let view = self.scene.view;
         self.deployment.is_some()
             && view.servers.len() > 2

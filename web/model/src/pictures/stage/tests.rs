@@ -110,7 +110,7 @@ fn no_picture_shows_the_writes_of_a_failed_multi() {
         step_until(&mut state, |state| state.view().clients[0].waiting.is_none());
     }
 
-    for view in [View::Servers, View::Logs] {
+    for view in [View::Stage, View::Logs] {
         let words = crate::drawing::check::words(&state.scene().draw(view));
         assert!(words.contains("refusal") && !words.contains("/a=50"), "{words}");
     }
@@ -220,7 +220,7 @@ fn a_paused_lock_holder_still_believes_that_it_holds() {
     assert!(shown(&state).contains("paused|holds the lock"), "{}", shown(&state));
 
     step_until(&mut state, |state| shown(state).contains("current holder"));
-    for view in [View::Servers, View::Tree] {
+    for view in [View::Stage, View::Tree] {
         let picture = words(&state.scene().draw(view)).replace('|', " ");
         assert!(picture.contains("still thinks it holds the lock"), "{picture}");
     }

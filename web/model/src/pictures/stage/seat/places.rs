@@ -3,8 +3,8 @@
 use crate::drawing::point;
 use crate::geometry::Area;
 use crate::pictures::Scene;
-use crate::pictures::servers::layout::{ClientPlace, Detail, IslandPlace, Layout};
-use crate::pictures::servers::{clients, islands};
+use crate::pictures::stage::layout::{ClientPlace, Detail, IslandPlace, Layout};
+use crate::pictures::stage::{clients, islands};
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 

@@ -2,9 +2,9 @@
 
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::Area;
-use crate::pictures::servers::Canvas;
-use crate::pictures::servers::islands::are_linked;
-use crate::pictures::servers::site_plan::LEVEL;
+use crate::pictures::stage::Canvas;
+use crate::pictures::stage::islands::are_linked;
+use crate::pictures::stage::site_plan::LEVEL;
 use crate::texts::{Key, Texts};
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Deployment, Location};
@@ -74,7 +74,7 @@ impl Canvas<'_> {
     }
 
     /// Whether the sites already show what is wrong with this link.
-    pub(in crate::pictures::servers) fn is_told_by_sites(&self, from: ServerId, to: ServerId) -> bool {
+    pub(in crate::pictures::stage) fn is_told_by_sites(&self, from: ServerId, to: ServerId) -> bool {
         let Some(deployment) = self.deployment else { return false };
         let site = |id| deployment.site_index(&deployment.server(id)?.site);
         let Some((a, b)) = site(from).zip(site(to)).filter(|(a, b)| a != b) else { return false };

@@ -133,7 +133,7 @@ impl Stage {
 impl Canvas<'_> {
     fn draw(&mut self, islands: &[Island<'_>]) -> Group {
         let label = self.scene.texts.fill(Key::AppStageLabel, &[("n", &self.scene.view.servers.len())]);
-        let mut root = Group::new(View::Servers.name(), "").label(label);
+        let mut root = Group::new(View::Stage.name(), "").label(label);
 
         // What is drawn first has the first choice of the free room.
         let ground = match self.deployment {

@@ -1,7 +1,7 @@
 use crate::action::{Action, View};
 use crate::drawing::check::{faults, words};
 use crate::pictures::Scene;
-use crate::pictures::servers::Stage;
+use crate::pictures::stage::Stage;
 use crate::state::State;
 use crate::texts::Lang;
 use zebu_core::explore::ExperimentSpec;
@@ -71,12 +71,12 @@ fn two_of_three_voters_are_no_quorum_without_the_heavy_one() {
     let mut state = run(weighted(), &["crash=server:255"]);
     assert_eq!(state.narrator().caption().text, "No writes: without server 255, the others are no quorum.");
     for expected in ["2 of 3 voters: no quorum", "group 1 · weight 3", "zk4", "6 of 6 clients not connected"] {
-        assert!(shown(&state, View::Servers).contains(expected), "{}", shown(&state, View::Servers));
+        assert!(shown(&state, View::Stage).contains(expected), "{}", shown(&state, View::Stage));
     }
 
     for lang in [Lang::En, Lang::Zh] {
         state.reduce(Action::Language(lang));
-        let all = [View::Servers, View::Votes, View::Logs, View::Majorities].map(|view| shown(&state, view)).concat();
+        let all = [View::Stage, View::Votes, View::Logs, View::Majorities].map(|view| shown(&state, view)).concat();
         assert!(["majority", "need", "未过半", "需要"].iter().all(|word| !all.contains(word)), "{all}");
     }
 }
@@ -84,7 +84,7 @@ fn two_of_three_voters_are_no_quorum_without_the_heavy_one() {
 #[test]
 fn the_heavy_voter_is_a_quorum_alone() {
     let state = run(weighted(), &["cut-off=site:A"]);
-    let picture = shown(&state, View::Servers);
+    let picture = shown(&state, View::Stage);
     assert!(picture.contains("1 of 3 voters: a quorum") && picture.contains("Site A|cut off"), "{picture}");
     assert_eq!(shown(&state, View::Logs).matches("cut off").count(), 3);
     assert_eq!(state.timeline().world().obstacle(), None);
@@ -93,12 +93,12 @@ fn the_heavy_voter_is_a_quorum_alone() {
 #[test]
 fn one_of_two_voters_is_no_majority() {
     let state = run(spread(2, 2), &["crash=server:0"]);
-    assert!(shown(&state, View::Servers).contains("1 of 2 servers: no majority"));
+    assert!(shown(&state, View::Stage).contains("1 of 2 servers: no majority"));
     assert_eq!(state.narrator().caption().text, "No writes: without server 0, the others are no quorum.");
 }
 
 #[test]
 fn the_clients_of_a_server_without_power_are_not_shown_as_connected() {
-    let words = shown(&run(Preset::OneSite.deployment(), &["power-off=server:1"]), View::Servers);
+    let words = shown(&run(Preset::OneSite.deployment(), &["power-off=server:1"]), View::Stage);
     assert!(words.contains("2 of 6 clients not connected"), "{words}");
 }
