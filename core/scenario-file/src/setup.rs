@@ -9,6 +9,9 @@ use zebu_core::sim::deployment::{Deployment, Preset};
 use zebu_core::sim::initial_state::InitialStateError;
 use zebu_core::sim::{PublishedBug, WorldSpec};
 
+/// The value of `clients_stay` for [`Setup::with_clients_on_islands`].
+const ALWAYS: &str = "always";
+
 /// Adds the fields `deployment`, `initial_state`, `clients_stay`, `bug` and `edition` of `json` to `spec`. Mistakes get their line from `text`.
 ///
 /// # Errors
@@ -18,8 +21,11 @@ pub fn read(spec: WorldSpec, json: &Value, text: &str) -> Result<Setup, Problem>
     let edition = edition.ok_or_else(|| Problem::at(text, "/edition", Mistake::Range(1, Edition::CURRENT.number())))?;
     let setup = Setup::new(spec).in_edition(edition).with_bug(read_bug(&json["bug"], text)?);
 
-    let clients_stay = json.get("clients_stay").map(|written| read_part(written, "/clients_stay", text)).transpose()?;
-    let setup = setup.with_staying_clients(clients_stay.unwrap_or(false));
+    let setup = match json.get("clients_stay") {
+        Some(written) if written == ALWAYS => setup.with_clients_on_islands(),
+        Some(written) => setup.with_staying_clients(read_part(written, "/clients_stay", text)?),
+        None => setup,
+    };
 
     let setup = match json.get("deployment") {
         Some(written) => setup
@@ -47,7 +53,7 @@ pub fn write(setup: &Setup, json: &mut Value) {
         json["initial_state"] = to_json(state);
     }
     if setup.clients_stay() {
-        json["clients_stay"] = true.into();
+        json["clients_stay"] = if setup.has_clients_on_islands() { ALWAYS.into() } else { true.into() };
     }
     if let Some(bug) = setup.bug() {
         json["bug"] = bug.name().into();

@@ -2,7 +2,7 @@
 //! events of a run without them, so they keep the earlier settings.
 
 use zebu_core::edition::Edition;
-use zebu_core::scenario::Run;
+use zebu_core::scenario::{Run, Setup};
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::spec::{FirstVote, Protocol};
 
@@ -24,6 +24,13 @@ pub fn free_world(edition: Edition, protocol: Protocol) -> WorldSpec {
     } else {
         WorldSpec { protocol, ..WorldSpec::default() }
     }
+}
+
+/// What a new run of free mode begins with. Its clients stay behind a wall; those of other protocols never move anyway.
+///
+/// No released run changes by that: a short address has no clients, and a long one has its own setup.
+pub fn free_setup(spec: WorldSpec) -> Setup {
+    if spec.protocol.is_zookeeper() { Setup::new(spec).with_clients_on_islands() } else { Setup::new(spec) }
 }
 
 /// The world of a built-in lesson that a short address stands for.

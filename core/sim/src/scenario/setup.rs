@@ -3,6 +3,7 @@
 use crate::compare::AnyWorld;
 use crate::sim::deployment::{Deployment, DeploymentError};
 use crate::sim::initial_state::{InitialState, InitialStateError};
+use crate::sim::options::ClientReach;
 use crate::sim::{PublishedBug, World, WorldSpec};
 use alloc::boxed::Box;
 use alloc::sync::Arc;
@@ -16,7 +17,7 @@ pub struct Setup {
     deployment: Option<Arc<Deployment>>,
     /// It was valid for the options when it was set.
     initial_state: Option<Arc<InitialState>>,
-    clients_stay: bool,
+    client_reach: ClientReach,
     bug: Option<PublishedBug>,
     edition: Edition,
 }
@@ -78,7 +79,13 @@ impl Setup {
     /// The same with clients that stay on their side of a partition, or that reach every server.
     #[must_use]
     pub fn with_staying_clients(self, clients_stay: bool) -> Setup {
-        Setup { clients_stay, ..self }
+        Setup { client_reach: if clients_stay { ClientReach::Linked } else { ClientReach::All }, ..self }
+    }
+
+    /// Like [`Setup::with_staying_clients`], but in every edition, and also if a stopped server has links to both sides.
+    #[must_use]
+    pub fn with_clients_on_islands(self) -> Setup {
+        Setup { client_reach: ClientReach::Island, ..self }
     }
 
     /// The same with the rules of another edition.
@@ -104,7 +111,12 @@ impl Setup {
 
     /// Whether a client that loses its server tries only those that aren't cut off from that one.
     pub fn clients_stay(&self) -> bool {
-        self.clients_stay
+        self.client_reach != ClientReach::All
+    }
+
+    /// Whether they do so by the rule of [`Setup::with_clients_on_islands`].
+    pub fn has_clients_on_islands(&self) -> bool {
+        self.client_reach == ClientReach::Island
     }
 
     /// The bug that all servers have.
@@ -139,7 +151,9 @@ impl Setup {
             None => return AnyWorld::new(spec),
         };
         // Links of earlier editions open the same lessons, and keep their runs.
-        world.set_clients_stay(self.clients_stay && self.edition >= Edition::Third);
+        if self.edition >= Edition::Third || self.has_clients_on_islands() {
+            world.set_client_reach(self.client_reach);
+        }
         AnyWorld::ZooKeeper(Box::new(world.with_bug(self.bug)))
     }
 }

@@ -5,6 +5,7 @@ use crate::sim::command::{ClientId, Command};
 use crate::sim::fault::RandomFaults;
 use crate::sim::initial_state::InitialState;
 use crate::sim::net::dead_connections::DeadConnections;
+use crate::sim::options::ClientReach;
 use crate::sim::rule::Rule;
 use crate::sim::timed_fault::{FaultSpec, TimedFault, TimedFaultError};
 use crate::sim::typed::released;
@@ -90,9 +91,8 @@ impl World {
         self
     }
 
-    /// Whether clients stay on their side of a partition.
-    pub(crate) fn set_clients_stay(&mut self, stay: bool) {
-        self.cluster.cx.options.clients_stay = stay;
+    pub(crate) fn set_client_reach(&mut self, reach: ClientReach) {
+        self.cluster.cx.options.client_reach = reach;
     }
 
     #[deprecated(note = "renamed to `enable_model`")]

@@ -7,6 +7,7 @@ use crate::sim::deployment::Deployment;
 use crate::sim::fault::ActiveFaults;
 use crate::sim::load::{Measurements, Obstacle, Route, SiteClients, SiteOutcome};
 use crate::sim::model::Counts;
+use crate::sim::options::ClientReach;
 use crate::sim::process::Processes;
 use crate::sim::spec::WorldSpec;
 use crate::sim::timed_fault::ScheduledFault;
@@ -23,6 +24,11 @@ use zebu_protocol::time::Instant;
 use zebu_protocol::zab::NoLeader;
 
 impl World {
+    /// Whether clients stay on their side of a partition.
+    pub fn clients_stay(&self) -> bool {
+        self.cluster.cx.options.client_reach != ClientReach::All
+    }
+
     pub(crate) fn processes(&self) -> &Processes {
         &self.cluster.servers.processes
     }

@@ -38,11 +38,13 @@ pub(crate) mod disk;
 pub mod fault;
 pub mod initial_state;
 mod inspect;
+#[doc(hidden)]
+pub mod islands;
 pub mod load;
 #[doc(hidden)]
 pub mod model;
 mod net;
-mod options;
+pub(crate) mod options;
 pub mod origin;
 mod process;
 mod published_bug;

@@ -17,6 +17,17 @@ use zebu_protocol::tree::{SnapshotError, Tree};
 /// Clients with lower ids belong to the user.
 pub(super) const FIRST_LOAD_CLIENT: u32 = 1_000_000;
 
+/// The servers that a client tries after it has lost its own.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum ClientReach {
+    #[default]
+    All,
+    /// Those that aren't cut off from the last one that it tried. By way of a stopped server it can change sides.
+    Linked,
+    /// Those on the same [island](crate::sim::islands).
+    Island,
+}
+
 /// What kind of world it is.
 #[derive(Clone)]
 pub(crate) struct Options {
@@ -25,8 +36,7 @@ pub(crate) struct Options {
     pub bug: Option<PublishedBug>,
     /// The snapshot of the real ensemble that the world started from, and its tree.
     pub origin: Option<Arc<(Bytes, Tree)>>,
-    /// Whether clients stay on their side of a partition.
-    pub clients_stay: bool,
+    pub client_reach: ClientReach,
     /// Whether an operator has acted, or will.
     pub has_operator: bool,
     pub(super) deployed: Option<Arc<Deployed>>,
@@ -34,7 +44,15 @@ pub(crate) struct Options {
 
 impl Options {
     pub fn new(spec: WorldSpec, edition: Edition) -> Options {
-        Options { spec, edition, bug: None, origin: None, clients_stay: false, has_operator: false, deployed: None }
+        Options {
+            spec,
+            edition,
+            bug: None,
+            origin: None,
+            client_reach: ClientReach::All,
+            has_operator: false,
+            deployed: None,
+        }
     }
 
     /// Whether the options `settles_early` and `first_vote` count. Sweeps also test what other drivers may choose.

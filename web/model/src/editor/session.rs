@@ -10,12 +10,11 @@ use crate::history::importance::{Importance, importance};
 use crate::history::run_until::Goal;
 use crate::lessons::storyboard::{Lesson, view_named};
 use crate::lessons::{scenario_file, scenarios};
-use crate::settings::free_world;
+use crate::settings::{free_setup, free_world};
 use crate::state::MAX_EDITED_MOMENT;
 use crate::state::State;
 use crate::texts::Key;
 use zebu_core::edition::Edition;
-use zebu_core::scenario::Setup;
 use zebu_core::sim::WorldSpec;
 
 /// The most changes that can be undone.
@@ -84,7 +83,7 @@ impl Editor {
             Edit::Record(protocol, servers) => {
                 self.drafts.close();
                 self.open(
-                    Draft::new(Setup::new(WorldSpec { servers, ..free_world(Edition::CURRENT, protocol) })),
+                    Draft::new(free_setup(WorldSpec { servers, ..free_world(Edition::CURRENT, protocol) })),
                     state,
                 );
             }

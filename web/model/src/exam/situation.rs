@@ -2,7 +2,7 @@
 
 use super::form::{Field, Form};
 use super::notation::{self, Mistake};
-use crate::settings::free_world;
+use crate::settings::{free_setup, free_world};
 use crate::texts::{Key, Texts};
 use std::collections::BTreeMap;
 use zebu_core::edition::Edition;
@@ -125,7 +125,7 @@ impl Situation {
             disk
         });
 
-        let empty = Setup::new(self.spec.clone());
+        let empty = free_setup(self.spec.clone());
         // `read` has validated the state.
         empty.clone().with_initial_state(InitialState::new(disks.collect())).unwrap_or(empty)
     }

@@ -1,7 +1,7 @@
 //! Turns what was typed or pressed into commands and setups. A new client is connected first.
 
 use crate::forms::groups::{self, GroupsError};
-use crate::settings::{OBSERVERS, SERVERS};
+use crate::settings::{OBSERVERS, SERVERS, free_setup};
 use crate::state::notice::Notice;
 use crate::state::playback::Playback;
 use crate::texts::{Key, Texts};
@@ -80,7 +80,7 @@ pub(super) fn setup(spec: WorldSpec, bug: Option<PublishedBug>, texts: &Texts) -
     check_number(texts, Key::SetupServers, spec.servers, SERVERS)?;
     check_number(texts, Key::SetupObservers, spec.observers, (0, OBSERVERS))?;
     if spec.protocol.is_zookeeper() {
-        return Ok(Setup::new(spec).with_bug(bug));
+        return Ok(free_setup(spec).with_bug(bug));
     }
 
     // Only ZooKeeper has these.

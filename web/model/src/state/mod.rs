@@ -89,7 +89,7 @@ pub use welcome::Situation;
 
 use crate::action::view_options::ViewOptions;
 use crate::action::{Dialog, Target};
-use crate::settings::new_world;
+use crate::settings::{free_setup, new_world};
 use crate::state::following::Following;
 use crate::state::layout::Layout;
 use crate::state::navigation::Navigation;
@@ -99,7 +99,6 @@ use crate::state::time_travel::TimeTravel;
 use crate::texts::{Lang, Texts};
 use std::rc::Rc;
 use zebu_core::id::ServerId;
-use zebu_core::scenario::Setup;
 use zebu_core::shrink::Search;
 
 /// The size of the picture until the page has measured it.
@@ -132,7 +131,7 @@ impl State {
     /// The page as it opens: free mode, playing.
     pub fn new(lang: Lang) -> State {
         State {
-            playback: Playback::new(Setup::new(new_world())),
+            playback: Playback::new(free_setup(new_world())),
             time: TimeTravel::default(),
             mode: Mode::Free,
             following: Following::default(),

@@ -6,7 +6,7 @@ use crate::history::timeline::Timeline;
 use crate::lessons::scenarios;
 use crate::lessons::storyboard::Lesson;
 use crate::route::Settings;
-use crate::settings::{free_world, lesson_world};
+use crate::settings::{free_setup, free_world, lesson_world};
 use crate::state::mode::Mode;
 use crate::state::notice::Notice;
 use crate::state::playback::Playback;
@@ -112,7 +112,7 @@ pub(super) fn beginning(name: Option<&str>, settings: &Settings) -> Result<(Setu
             let usual = free_world(edition, settings.protocol);
             let servers = settings.servers.unwrap_or(usual.servers);
             let observers = settings.observers.unwrap_or(0);
-            Setup::new(WorldSpec { servers, observers, ..usual }).in_edition(edition)
+            free_setup(WorldSpec { servers, observers, ..usual }).in_edition(edition)
         }
     };
 

@@ -3,7 +3,9 @@
 use crate::sim::clients::Clients;
 use crate::sim::command::ClientId;
 use crate::sim::context::Context;
+use crate::sim::islands;
 use crate::sim::net::{ConnKind, Net, Packet, Payload};
+use crate::sim::options::ClientReach;
 use crate::sim::process::{Process, Processes};
 use crate::sim::typed::trace::{SessionChange, TraceEvent};
 use crate::sim::view::Place;
@@ -125,8 +127,7 @@ impl Clients {
     fn choose_next_server(&mut self, cx: &Context, net: &Net, processes: &Processes, id: ClientId) {
         let shuffled = self.actors.get(&id).and_then(|actor| self.shuffled_server_after(cx, processes, id, actor.home));
         if let Some(actor) = self.actors.get_mut(&id) {
-            let sides = if cx.options.clients_stay { Some(net) } else { None };
-            actor.home = shuffled.unwrap_or_else(|| server_after(processes, sides, actor.home));
+            actor.home = shuffled.unwrap_or_else(|| server_after(processes, net, cx.options.client_reach, actor.home));
         }
     }
 
@@ -295,9 +296,21 @@ impl Clients {
     }
 }
 
-/// The server that a client tries after this one. With `sides`, it skips those that are cut off from this one.
-fn server_after(processes: &[Process], sides: Option<&Net>, server: ServerId) -> ServerId {
-    let is_cut = |from, to| sides.is_some_and(|net| net.is_cut(Place::Server(from), Place::Server(to)));
-    let reached = processes.iter().map(|process| process.id).filter(|id| !(is_cut(server, *id) && is_cut(*id, server)));
-    reached.clone().find(|id| *id > server).or(reached.min()).unwrap_or(server)
+/// The server that a client tries after this one.
+fn server_after(processes: &[Process], net: &Net, reach: ClientReach, server: ServerId) -> ServerId {
+    let is_cut = |from, to| net.is_cut(Place::Server(from), Place::Server(to));
+    let are_linked = |a, b| !is_cut(a, b) || !is_cut(b, a);
+    let ids = |wanted: &dyn Fn(&Process) -> bool| -> Vec<ServerId> {
+        processes.iter().filter(|process| wanted(process)).map(|process| process.id).collect()
+    };
+
+    let reached = match reach {
+        ClientReach::All => ids(&|_| true),
+        ClientReach::Linked => ids(&|process| are_linked(server, process.id)),
+        ClientReach::Island => {
+            let islands = islands::of(&ids(&Process::is_running), &ids(&|process| !process.is_running()), &are_linked);
+            islands.into_iter().find(|island| island.contains(&server)).unwrap_or_default()
+        }
+    };
+    *reached.iter().find(|id| **id > server).or(reached.iter().min()).unwrap_or(&server)
 }

@@ -1,7 +1,7 @@
 //! What a finger or the mouse does on the stage: a stroke cuts the links that it crosses, and a server is dragged out of
 //! its island, into another one, or to another place.
 
-use super::{Stage, islands};
+use super::Stage;
 use crate::action::Action;
 use crate::action::view_options::ViewAction;
 use crate::drawing::{Anchor, Drawing, Group, parts, point, text};
@@ -10,6 +10,7 @@ use crate::texts::{Key, Texts};
 use std::rc::Rc;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
+use zebu_core::sim::islands;
 
 /// Pixels. A shorter movement is a click or a tap.
 const SHORTEST: f64 = 12.0;

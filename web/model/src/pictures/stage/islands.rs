@@ -5,40 +5,21 @@ use zebu_core::collections::order;
 use zebu_core::config::MemberKind;
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::protocol_event::PhaseName;
+use zebu_core::sim::islands;
 use zebu_core::typed::view::protocol::Role;
 use zebu_core::typed::view::{DisplayState, ServerView, WorldView};
 
 /// The servers of each island, in order of id. A stopped server doesn't connect two islands.
 pub fn of(view: &WorldView) -> Vec<Vec<ServerId>> {
     let ids = |stopped: bool| {
-        view.servers
-            .iter()
-            .filter(move |server| (server.state == DisplayState::Down) == stopped)
-            .map(|server| server.id)
+        let servers = view.servers.iter().filter(|server| (server.state == DisplayState::Down) == stopped);
+        servers.map(|server| server.id).collect::<Vec<_>>()
     };
-    let mut islands = connected(&ids(false).collect::<Vec<_>>(), &|a, b| are_linked(view, a, b));
-    for stopped in ids(true) {
-        match islands.iter_mut().find(|island| island.iter().any(|other| are_linked(view, stopped, *other))) {
-            Some(island) => island.insert(island.partition_point(|other| *other < stopped), stopped),
-            None => islands.push(vec![stopped]),
-        }
-    }
+    let mut islands = islands::of(&ids(false), &ids(true), &|a, b| are_linked(view, a, b));
 
     // The ring runs clockwise, so the highest ids are on its left, and stay there.
     order::sort_by(&mut islands, |a, b| b.last().cmp(&a.last()));
     islands
-}
-
-/// The groups of servers that are linked, directly or through others.
-pub(super) fn connected(servers: &[ServerId], are_linked: &dyn Fn(ServerId, ServerId) -> bool) -> Vec<Vec<ServerId>> {
-    let mut groups: Vec<Vec<ServerId>> = Vec::new();
-    for server in servers {
-        let reached = groups.extract_if(.., |group| group.iter().any(|other| are_linked(*other, *server)));
-        let mut group: Vec<ServerId> = reached.flatten().chain([*server]).collect();
-        order::sort_by_key(&mut group, |id| *id);
-        groups.push(group);
-    }
-    groups
 }
 
 pub fn is_cut(view: &WorldView, from: ServerId, to: ServerId) -> bool {

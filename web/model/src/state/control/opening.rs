@@ -7,7 +7,7 @@ use crate::lessons::scenario_file::{self, FileError};
 use crate::lessons::scenarios;
 use crate::lessons::storyboard::Lesson;
 use crate::route::Settings;
-use crate::settings::new_world;
+use crate::settings::{free_setup, new_world};
 use crate::sharing::links::planned_faults;
 use crate::state::lesson::{self, EMBEDDED, Guide, OpenLesson};
 use crate::state::memory_limit::MemoryLimit;
@@ -45,7 +45,7 @@ impl State {
     }
 
     pub(super) fn begin_free(&mut self) {
-        self.begin(Setup::new(new_world()), None);
+        self.begin(free_setup(new_world()), None);
     }
 
     /// Begins a lesson with its own setup, close to its first passage.

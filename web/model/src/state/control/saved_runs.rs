@@ -3,11 +3,10 @@
 use crate::history::relocation::relocated;
 use crate::lessons::scenarios;
 use crate::route::Settings;
-use crate::settings::new_world;
+use crate::settings::{free_setup, new_world};
 use crate::state::notice::Notice;
 use crate::state::{State, saving};
 use crate::texts::Key;
-use zebu_core::scenario::Setup;
 use zebu_scenario_file::saved_run::{Excess, RunError, SavedRun, Script};
 
 impl State {
@@ -73,7 +72,7 @@ impl State {
             RunError::Version { theirs, scenario, seed } => {
                 let lesson = scenario.and_then(|name| scenarios::lesson(&name));
                 let setup =
-                    lesson.as_ref().map_or_else(|| Setup::new(new_world()), |lesson| lesson.run.setup().clone());
+                    lesson.as_ref().map_or_else(|| free_setup(new_world()), |lesson| lesson.run.setup().clone());
                 self.begin(setup.with_seed(seed.unwrap_or(new_world().seed)), lesson);
                 self.pause();
                 self.notify(Notice::new(Key::ShareVersion).with("theirs", theirs));
