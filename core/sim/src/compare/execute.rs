@@ -4,7 +4,7 @@ use crate::compare::World;
 use crate::compare::messages::Write;
 use crate::compare::world::{Actor, Path};
 use crate::sim::CommandError;
-use crate::sim::command::{ClientId, Command};
+use crate::sim::command::{ClientId, Command, Operation};
 use crate::sim::fault::{Fault, MessageAct};
 use crate::sim::typed::trace::{LossReason, TraceEvent};
 use crate::sim::view::Place;
@@ -57,6 +57,7 @@ impl World {
                 }
                 self.request(*client, ClientRequest::new(line.trim(), command_line::parse(line)?), write_of(line)?);
             }
+            Command::Operate { server, what: Operation::TakeClient(client) } => self.move_client(*client, *server),
             Command::Fault(Fault::Message { id, .. }) => {
                 self.lose_one(*id);
             }
@@ -129,6 +130,7 @@ impl World {
                 running(via.unwrap_or(actor.home))?;
                 write_of(line).map(|_| ())
             }
+            Command::Operate { server, what: Operation::TakeClient(id) } => known(*server).and(client(*id)).map(|_| ()),
             Command::Fault(Fault::Message { id, act: MessageAct::Drop }) if self.packets.contains_key(id) => Ok(()),
             Command::Fault(Fault::Message { id, act: MessageAct::Drop }) => Err(CommandError::NoSuchMessage(*id)),
             _ => Err(CommandError::NotInThisProtocol),

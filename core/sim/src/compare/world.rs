@@ -431,6 +431,18 @@ impl World {
         }
     }
 
+    /// A client leaves its server for another one, and so never gets the response that it waits for.
+    pub(super) fn move_client(&mut self, client: ClientId, server: ServerId) {
+        let Some(actor) = self.clients.get_mut(&client).filter(|actor| actor.home != server) else { return };
+        actor.home = server;
+
+        if let Some((request_id, _)) = actor.waiting {
+            self.on_answer(request_id, lost_answer());
+        }
+        let place = Place::Client(client);
+        self.lose(LossReason::ConnectionClosed, |packet| packet.from == place || packet.to == place);
+    }
+
     /// The clients of a killed server lose their connections.
     pub(super) fn disconnect_clients(&mut self, server: ServerId) {
         let of = |a: &Actor| (a.home == server).then(|| a.waiting.as_ref().map(|(t, _)| *t)).flatten();

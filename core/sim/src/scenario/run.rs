@@ -148,8 +148,11 @@ impl Run {
 
     pub(super) fn has_operator(&self) -> bool {
         let mut actions = self.steps.iter().map(|step| &step.what);
-        actions.any(|what| {
-            matches!(what, RunAction::Press(Action::Operate { .. }) | RunAction::Give(Command::Operate { .. }))
+        actions.any(|action| match action {
+            RunAction::Press(Action::Operate { what, .. }) | RunAction::Give(Command::Operate { what, .. }) => {
+                what.needs_operator()
+            }
+            _ => false,
         })
     }
 }

@@ -3,7 +3,7 @@
 
 use crate::scenario::facts::Facts;
 use crate::scenario::{Condition, Text};
-use crate::sim::command::Command;
+use crate::sim::command::{Command, Operation};
 use crate::sim::fault::Fault;
 use crate::sim::view::WorldView;
 use alloc::vec::Vec;
@@ -89,6 +89,7 @@ impl AllowedFault {
             Command::Pause { .. } => Some(AllowedFault::Pause),
             Command::Cut { .. } | Command::Partition { .. } | Command::Reset { .. } => Some(AllowedFault::Cut),
             Command::Delay { .. } => Some(AllowedFault::Delay),
+            Command::Operate { what: Operation::TakeClient(_), .. } => Some(AllowedFault::Client),
             Command::DiskDelay { .. } | Command::DiskFail { .. } | Command::Damage { .. } | Command::Operate { .. } => {
                 Some(AllowedFault::Disk)
             }

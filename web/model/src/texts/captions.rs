@@ -5,7 +5,7 @@ use crate::texts::next_event::place;
 use crate::texts::{Caption, Key, Lang, Texts, capital, faults, members, protocols, recipes, responses};
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::{PhaseName, ProtocolEvent, StandDown, SyncKind, VoteCriterion};
-use zebu_core::sim::command::{Command, DiskDamage};
+use zebu_core::sim::command::{self, Command, DiskDamage};
 use zebu_core::typed::message::{ClientResponse, Operation};
 use zebu_core::typed::trace::StreamNotice;
 use zebu_core::typed::trace::{SessionChange, TraceEvent};
@@ -201,7 +201,8 @@ fn command_caption(t: &Texts, command: &Command, need: usize) -> Option<Caption>
         Command::Damage { server, what: DiskDamage::Everything } => {
             (t.fill(Key::EventDamageAll, &[("s", server)]), String::new())
         }
-        Command::Connect { client, server } => {
+        Command::Connect { client, server }
+        | Command::Operate { server, what: command::Operation::TakeClient(client) } => {
             (t.fill(Key::EventConnect, &[("c", client), ("s", server)]), String::new())
         }
         Command::KillClient { client } => {

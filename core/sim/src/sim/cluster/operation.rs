@@ -34,6 +34,7 @@ impl Cluster {
                 require(self.waiting_message(index, *from, *port).is_some(), "no such message waits")
             }
             Operation::Sync => require(process.is_running() && process.disk.is_late, "no sync waits"),
+            Operation::TakeClient(client) => self.clients.check_awake(*client),
             _ if process.is_running() => require(false, "stop it first"),
             Operation::Configure(list) => {
                 self.servers.processes.check_list(list).and(require(list.contains(server), "it isn't listed"))
@@ -63,7 +64,10 @@ impl Cluster {
     }
 
     pub(super) fn operate(&mut self, index: usize, what: &Operation) -> Option<FollowUp> {
-        self.cx.options.expect_operator();
+        if what.needs_operator() {
+            self.cx.options.expect_operator();
+        }
+
         let process = &mut self.servers.processes[index];
         let server = process.id;
         match what {
@@ -85,6 +89,9 @@ impl Cluster {
                 }
             }
             Operation::Sync => self.servers.processes[index].release_sync(self.cx.now, &mut self.cx.queue),
+            Operation::TakeClient(client) => {
+                self.clients.move_to(&mut self.cx, &mut self.net, &self.servers.processes, *client, server)
+            }
             Operation::LeaveBehind => {
                 process.disk.media.foreign = true;
                 self.begin_history(Zxid::ZERO);

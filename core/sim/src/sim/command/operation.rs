@@ -1,6 +1,6 @@
 //! What an operator does to a server, on purpose or by mistake.
 
-use crate::sim::command::Port;
+use crate::sim::command::{ClientId, Port};
 use crate::sim::spec::WorldSpec;
 use alloc::format;
 use alloc::string::ToString;
@@ -57,6 +57,15 @@ pub enum Operation {
     },
     /// End the sync that waits on this running server.
     Sync,
+    /// Move a client to this server, with its session, even across a partition. The server may be running.
+    TakeClient(ClientId),
+}
+
+impl Operation {
+    /// Whether the world has to expect missing files from then on, which changes the runs of earlier editions.
+    pub(crate) fn needs_operator(&self) -> bool {
+        !matches!(self, Operation::TakeClient(_))
+    }
 }
 
 /// The `server.N` lines of a configuration.
@@ -125,6 +134,7 @@ impl fmt::Display for Operation {
             Operation::Receive { from, port: Port::Election } => write!(f, "deliver a vote of server {from}"),
             Operation::Receive { from, port: Port::Quorum } => write!(f, "deliver a packet of server {from}"),
             Operation::Sync => f.write_str("end its sync"),
+            Operation::TakeClient(client) => write!(f, "take over client {client}"),
         }
     }
 }
