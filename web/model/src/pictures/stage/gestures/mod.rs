@@ -1,6 +1,9 @@
 //! What a finger or the mouse does on the stage: a stroke cuts the links that it crosses, and a server is dragged out of
 //! its island, into another one, or to another place.
 
+#[cfg(test)]
+mod tests;
+
 use super::Stage;
 use crate::action::Action;
 use crate::action::view_options::ViewAction;
