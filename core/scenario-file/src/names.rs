@@ -5,7 +5,8 @@ use zebu_core::sim::WorldSpec;
 use zebu_core::sim::spec::Protocol;
 
 /// The views of the lab.
-pub const VIEWS: [&str; 13] = [
+pub const VIEWS: [&str; 14] = [
+    "stage",
     "servers",
     "tree",
     "participants",

@@ -125,7 +125,7 @@ impl Check<'_> {
     fn picture(&mut self, path: &str) {
         let Some(show) = self.json.pointer(path).and_then(Value::as_object) else { return };
         for field in show.keys() {
-            self.name(path, field, &["view", "highlight"], Mistake::Unknown);
+            self.name(path, field, &["view", "parts", "highlight"], Mistake::Unknown);
         }
         if let Some(view) = show.get("view").and_then(Value::as_str) {
             self.name(&format!("{path}/view"), view, &names::VIEWS, Mistake::Unknown);

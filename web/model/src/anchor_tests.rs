@@ -1,9 +1,10 @@
 //! Saved runs outlive a change of the protocol. Other latencies and seeds stand in for such a change.
 
-use crate::action::{Action, TimeAction, View};
+use crate::action::{Action, TimeAction};
 use crate::editor::edit::DraftEdit;
 use crate::editor::lesson_file::{export, import};
 use crate::lessons::scenario_file;
+use crate::lessons::storyboard::NamedView;
 use crate::state::State;
 use crate::texts::Key;
 use serde_json::{Value, json};
@@ -74,7 +75,7 @@ fn lesson() -> Value {
         (import(&scenario_file::read(&file).unwrap()).unwrap(), State::after(Action::OpenFile(file)));
     for holds in [LEADS, HAS_COMMITTED, LEADS_AGAIN] {
         step_until(&mut state, holds);
-        DraftEdit::AddPassage(View::Stage).apply(&mut draft, None, state.timeline().moment()).unwrap();
+        DraftEdit::AddPassage(NamedView::default()).apply(&mut draft, None, state.timeline().moment()).unwrap();
     }
     serde_json::from_str(&export(&draft).unwrap()).unwrap()
 }

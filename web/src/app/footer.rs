@@ -63,7 +63,7 @@ impl App {
         html! {
             <div class="picture-bar">
                 <ViewSwitch shown={state.view_options.view} protocol={state.spec().protocol}
-                    has_seat={state.mode.has_seat() || state.view_options.view == View::Seat} can_follow={state.mode.can_follow(&state.playback)} has_events={state.playback.has_events()}/>
+                    has_seat={state.mode.has_seat() || state.view_options.view == View::Seat} has_events={state.playback.has_events()}/>
                 if state.is_following() && !state.viewpoint().places_to_take(&state.playback).is_empty() {
                     <PlaceList servers={state.viewpoint().places_to_take(&state.playback)} you={state.viewpoint().you(&state.playback)}/>
                 } else if state.mode.can_follow(&state.playback) && !state.is_following() && state.scenario().is_none() {

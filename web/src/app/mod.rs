@@ -212,7 +212,7 @@ impl Component for App {
             Some(_) if !s.layout.tools => "lesson",
             _ => "all",
         };
-        let centre = s.view_options.view.name();
+        let centre = if s.is_following() { "one-message" } else { s.view_options.view.name() };
         Lab { texts: t.clone(), send: self.send.clone() }.around(html! {
             <div class={classes!("app", scenario.is_some().then_some("has-lesson"))} data-mode={mode} data-centre={centre} data-embed={s.layout.is_embedded.to_string()}
                 data-live={self.live().kind()} data-editor={self.editor_page().map(|page| page.layout())}>

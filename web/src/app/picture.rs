@@ -58,7 +58,7 @@ impl App {
         let s = &self.state;
         let glides = !s.playback.jumped && !self.is_too_fast() && !self.reduced.holds();
         match s.view_options.view {
-            View::Stage => html! {
+            View::Stage if !s.is_following() => html! {
                 <Stage stage={self.stage.clone()} {glides} packets={self.painter.root()}/>
             },
             View::Seat => with_messages(&self.stage, glides, self.painter.root()),
@@ -134,7 +134,7 @@ impl App {
 
     fn shown_drawing(&self) -> Drawing {
         match self.state.view_options.view {
-            View::Stage => self.stage.drawing.clone(),
+            View::Stage if !self.state.is_following() => self.stage.drawing.clone(),
             view => self.state.scene().draw(view),
         }
     }

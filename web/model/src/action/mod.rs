@@ -9,7 +9,7 @@ pub mod view_options;
 
 pub use panel::Panel;
 pub use tree_options::{MAX_ZOOM, TreeAction, TreeOptions};
-pub use view::{Highlight, View};
+pub use view::{Highlight, Parts, View};
 
 use crate::course::page::Page;
 use crate::history::run_until::Goal;
@@ -74,9 +74,14 @@ pub enum Action {
     Step,
     /// One event back.
     StepBack,
+    /// Play the next wave: like messages and their like effects.
+    NextWave,
+    PreviousWave,
+    /// Pause, and follow this through its consequences.
+    Follow(crate::follow::Thread),
     /// To the next important event.
     NextMilestone,
-    /// To the next message that matters, in the view that follows it.
+    /// To the next message that matters, with following on.
     NextMessage,
     /// The student's decision in a server's place.
     Decide(crate::follow::decision::Choice),

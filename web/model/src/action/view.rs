@@ -2,6 +2,7 @@
 
 use crate::texts::Key;
 use crate::texts::Texts;
+use serde::{Deserialize, Serialize};
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::command::ClientId;
 use zebu_core::sim::spec::Protocol;
@@ -29,8 +30,6 @@ pub enum View {
     Participants,
     /// What the acceptors of Paxos have promised and accepted.
     Promises,
-    /// One message at a time, with the rule that decides.
-    OneMessage,
     /// The run as lanes over time.
     SpaceTime,
     /// The sale of a seat, without any term. Only a lesson can choose it.
@@ -45,13 +44,12 @@ pub enum View {
 
 impl View {
     /// The views that any run offers, in their order.
-    pub const ALL: [View; 12] = [
+    pub const ALL: [View; 11] = [
         View::Stage,
         View::Tree,
         View::Participants,
         View::Promises,
         View::Logs,
-        View::OneMessage,
         View::SpaceTime,
         View::Votes,
         View::Majorities,
@@ -103,7 +101,6 @@ impl View {
             View::Majorities => "majorities",
             View::Participants => "participants",
             View::Promises => "promises",
-            View::OneMessage => "one-message",
             View::SpaceTime => "space-time",
             View::Seat => "seat",
             View::Health => "health",
@@ -124,7 +121,6 @@ impl View {
             View::Majorities => Key::ViewMajorities,
             View::Participants => Key::ViewParticipants,
             View::Promises => Key::ViewPromises,
-            View::OneMessage => Key::ViewOneMessage,
             View::SpaceTime => Key::ViewSpaceTime,
             View::Seat => Key::ViewSeat,
             View::Health => Key::ViewHealth,
@@ -138,13 +134,47 @@ impl View {
         let is_commit = matches!(protocol, Protocol::TwoPhaseCommit | Protocol::ThreePhaseCommit);
         let is_paxos = matches!(protocol, Protocol::Paxos { .. });
         match self {
-            View::Stage | View::OneMessage | View::SpaceTime | View::Logs | View::Timers => true,
+            View::Stage | View::SpaceTime | View::Logs | View::Timers => true,
             View::Tree | View::Votes | View::Disk | View::Zxid | View::Seat => protocol.is_zookeeper(),
             View::Majorities => !is_commit,
             View::Participants => is_commit,
             View::Promises => is_paxos,
             View::Health | View::Applications | View::Incidents => protocol.is_zookeeper(),
         }
+    }
+}
+
+/// What the stage shows besides the servers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Parts {
+    pub phases: bool,
+    pub logs: bool,
+    pub znodes: bool,
+}
+
+impl Parts {
+    pub const ALL: Parts = Parts { phases: true, logs: true, znodes: true };
+    pub const NONE: Parts = Parts { phases: false, logs: false, znodes: false };
+
+    /// Their names in scenario files.
+    pub const NAMES: [&str; 3] = ["phases", "logs", "znodes"];
+
+    /// The parts with these names.
+    pub fn named(is_named: impl Fn(&str) -> bool) -> Parts {
+        let [phases, logs, znodes] = Parts::NAMES.map(is_named);
+        Parts { phases, logs, znodes }
+    }
+
+    /// The names of those that are shown.
+    pub fn names(self) -> Vec<&'static str> {
+        let all = Parts::NAMES.into_iter().zip([self.phases, self.logs, self.znodes]);
+        all.filter_map(|(name, is_shown)| is_shown.then_some(name)).collect()
+    }
+}
+
+impl Default for Parts {
+    fn default() -> Parts {
+        Parts::ALL
     }
 }
 

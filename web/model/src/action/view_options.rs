@@ -1,7 +1,7 @@
 //! The view options: which view, what is selected, which answers were given. None of them changes the run.
 
 use super::tree_options::{TreeAction, TreeOptions};
-use super::view::{Highlight, View};
+use super::view::{Highlight, Parts, View};
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
 use zebu_core::typed::view::Place;
@@ -19,6 +19,9 @@ pub struct Pick {
 pub enum ViewAction {
     /// What the middle shows.
     Show(View),
+    /// Whether the stage shows one message at a time. Turning it on opens the stage.
+    Following(bool),
+    Parts(Parts),
     Tree(TreeAction),
     Pick(Option<Pick>),
     /// An answer to a question: the scenario's name, the step, the choice.
@@ -45,6 +48,9 @@ pub enum ViewAction {
 #[derive(Clone, Debug, PartialEq)]
 pub struct ViewOptions {
     pub view: View,
+    /// The stage shows one message at a time, with the rule that decides.
+    pub follows: bool,
+    pub parts: Parts,
     /// What the lesson points at.
     pub highlight: Highlight,
     pub tree: TreeOptions,
@@ -70,6 +76,8 @@ impl Default for ViewOptions {
     fn default() -> ViewOptions {
         ViewOptions {
             view: View::Stage,
+            follows: false,
+            parts: Parts::ALL,
             highlight: Highlight::default(),
             tree: TreeOptions::default(),
             pick: None,
@@ -91,6 +99,12 @@ impl ViewOptions {
     pub fn choose(&mut self, choice: ViewAction) {
         match choice {
             ViewAction::Show(view) => (self.view, self.tree.opened) = (view, None),
+            ViewAction::Following(true) => {
+                self.view = View::Stage;
+                self.follows = true;
+            }
+            ViewAction::Following(false) => self.follows = false,
+            ViewAction::Parts(parts) => self.parts = parts,
             ViewAction::Tree(action) => self.tree.choose(action, &self.highlight),
             ViewAction::Pick(pick) => self.pick = pick,
             ViewAction::Answer(scenario, step, choice) => {
@@ -111,6 +125,11 @@ impl ViewOptions {
             ViewAction::Tidy => self.moved.clear(),
             ViewAction::GiveUp => self.given_up = true,
         }
+    }
+
+    /// Following rests while another view is open.
+    pub fn is_following(&self) -> bool {
+        self.follows && self.view == View::Stage
     }
 
     /// The layout of the servers, for a link.
@@ -158,6 +177,8 @@ impl ViewOptions {
             self.given_up = false;
             self.moved.clear();
             self.view = View::Stage;
+            self.follows = false;
+            self.parts = Parts::ALL;
         }
     }
 }

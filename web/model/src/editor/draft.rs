@@ -1,6 +1,7 @@
 //! A lesson while it is written.
 
 use super::recording::Recording;
+use crate::action::Parts;
 use crate::texts::{Key, Lang};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -32,6 +33,9 @@ pub struct Passage {
     pub end: u64,
     pub caption: Text,
     pub view: String,
+    /// Drafts of earlier releases have none.
+    #[serde(default)]
+    pub parts: Parts,
     /// As a file had it.
     pub highlight: Value,
     pub question: Option<Question>,

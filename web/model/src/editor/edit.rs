@@ -1,7 +1,8 @@
 //! What a teacher can do in the editor, and how it changes a draft.
 
 use super::draft::{Draft, Field, NO_ANSWER, Passage};
-use crate::action::View;
+use crate::action::Parts;
+use crate::lessons::storyboard::NamedView;
 use crate::texts::{Key, Lang};
 use serde_json::Value;
 use zebu_core::scenario::{Question, Text};
@@ -35,10 +36,11 @@ pub enum DraftEdit {
     Type(Field, Option<Lang>, String),
     ToggleLanguages,
     StartHere,
-    AddPassage(View),
+    AddPassage(NamedView),
     EndHere,
     DeletePassage,
-    View(View),
+    View(NamedView),
+    Parts(Parts),
     RemoveHighlight,
     RemoveTextbook,
     AddQuestion,
@@ -77,6 +79,7 @@ impl DraftEdit {
     fn apply_to_passage(self, passage: &mut Passage) {
         match (self, &mut passage.question) {
             (DraftEdit::View(view), _) => passage.view = view.name().into(),
+            (DraftEdit::Parts(parts), _) => passage.parts = parts,
             (DraftEdit::RemoveHighlight, _) => passage.highlight = Value::Null,
             (DraftEdit::RemoveTextbook, _) => passage.textbook = None,
             (DraftEdit::AddQuestion, None) => {
@@ -97,7 +100,7 @@ impl DraftEdit {
     }
 }
 
-fn add_passage(draft: &mut Draft, view: View, end: u64) -> Result<usize, Key> {
+fn add_passage(draft: &mut Draft, view: NamedView, end: u64) -> Result<usize, Key> {
     if end <= draft.first_moment() {
         return Err(Key::EditorRefusedEarly);
     }
@@ -106,6 +109,7 @@ fn add_passage(draft: &mut Draft, view: View, end: u64) -> Result<usize, Key> {
     }
 
     let index = draft.ended_at(end);
-    draft.passages.insert(index, Passage { end, view: view.name().into(), ..Passage::default() });
+    let parts = draft.passages[..index].last().map_or(Parts::ALL, |before| before.parts);
+    draft.passages.insert(index, Passage { end, parts, view: view.name().into(), ..Passage::default() });
     Ok(index)
 }

@@ -2,8 +2,8 @@
 
 use super::draft::{Draft, Passage};
 use super::recording::Recording;
-use crate::action::View;
-use crate::lessons::storyboard::{Lesson, written};
+use crate::action::Parts;
+use crate::lessons::storyboard::{Lesson, Show, written};
 use crate::route::Route;
 use crate::state::MAX_EDITED_MOMENT;
 use crate::state::State;
@@ -41,10 +41,10 @@ pub fn import(lesson: &Lesson) -> Result<Draft, ImportError> {
     for (index, (step, end)) in run.steps().iter().zip(ends).enumerate() {
         let show = written(step);
         if let Some(caption) = step.note.clone() {
-            let view = storyboard.passage(draft.passages.len() + 1).map_or(View::Stage, |show| show.view);
+            let Show { view, parts, .. } = storyboard.passage(draft.passages.len() + 1).cloned().unwrap_or_default();
             let (view, highlight) = (view.name().into(), show["highlight"].clone());
             let (question, textbook) = (step.predict.clone(), step.textbook.clone());
-            draft.passages.push(Passage { end, caption, view, highlight, question, textbook });
+            draft.passages.push(Passage { end, caption, view, parts, highlight, question, textbook });
         } else if index == 0 {
             draft.opening = show;
         }
@@ -98,8 +98,14 @@ fn steps(draft: &Draft) -> Vec<RunStep> {
         first.show = Some(draft.opening.to_string());
     }
 
+    // A passage without a list would keep the parts of the one before.
+    let lists_parts =
+        !draft.opening["parts"].is_null() || draft.passages.iter().any(|passage| passage.parts != Parts::ALL);
     for (passage, part) in draft.passages.iter().cloned().zip(parts) {
         let mut show = json!({ "view": passage.view });
+        if lists_parts {
+            show["parts"] = passage.parts.names().into();
+        }
         if !passage.highlight.is_null() {
             show["highlight"] = passage.highlight;
         }

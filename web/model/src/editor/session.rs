@@ -5,10 +5,10 @@ use super::edit::{DraftEdit, Edit};
 use super::lesson_file::{self, ImportError};
 use super::storage::{Drafts, Saved, Storage};
 use crate::action::view_options::ViewAction;
-use crate::action::{Action, TimeAction, View};
+use crate::action::{Action, Parts, TimeAction};
 use crate::history::importance::{Importance, importance};
 use crate::history::run_until::Goal;
-use crate::lessons::storyboard::{Lesson, view_named};
+use crate::lessons::storyboard::{Lesson, NamedView};
 use crate::lessons::{scenario_file, scenarios};
 use crate::settings::{free_setup, free_world};
 use crate::state::MAX_EDITED_MOMENT;
@@ -229,9 +229,11 @@ impl Editor {
         let passage = index.and_then(|index| draft.passages.get(index));
         (self.selected, self.typing) = (passage.and(index), None);
 
-        let view =
-            passage.or(draft.passages.first()).and_then(|passage| view_named(&passage.view)).unwrap_or(View::Stage);
-        state.reduce(Action::View(ViewAction::Show(view)));
+        let shown = passage.or(draft.passages.first());
+        let view = shown.and_then(|passage| NamedView::parse(&passage.view)).unwrap_or_default();
+        view.open(&mut state.view_options);
+        state.view_options.parts = shown.map_or(Parts::ALL, |passage| passage.parts);
+        state.menu = None;
         state.reduce(Action::Seek(passage.map_or(draft.first_moment(), |passage| passage.end)));
     }
 
@@ -245,7 +247,8 @@ impl Editor {
             }
             DraftEdit::StartHere => self.tell(Key::EditorMovedStart),
             DraftEdit::Type(field, ..) => typing = Some(field),
-            DraftEdit::View(view) => state.view_options.choose(ViewAction::Show(view)),
+            DraftEdit::View(view) => view.open(&mut state.view_options),
+            DraftEdit::Parts(parts) => state.view_options.choose(ViewAction::Parts(parts)),
             _ => {}
         }
 

@@ -6,6 +6,7 @@ use super::storage::{Saved, Storage};
 use crate::action::{Action, TimeAction, View};
 use crate::history::run_until::Goal;
 use crate::lessons::storyboard::Lesson;
+use crate::lessons::storyboard::NamedView;
 use crate::lessons::{scenario_file, scenarios};
 use crate::state::State;
 use crate::texts::protocols::PROTOCOLS;
@@ -97,7 +98,7 @@ impl Tab {
 
     fn passage(&mut self, moves: u64) {
         self.act(Action::Time(TimeAction::Until(Goal::Moves(moves))));
-        self.change(DraftEdit::AddPassage(View::Logs));
+        self.change(DraftEdit::AddPassage(NamedView::Plain(View::Logs)));
         self.write(Field::Caption, "看 <b>");
     }
 
@@ -140,7 +141,7 @@ fn every_lesson_keeps_its_run_when_captions_are_added_anywhere() {
         let name = lesson.run.name().to_owned();
         let mut draft = import(&lesson).unwrap_or_else(|error| panic!("{name}: {error:?}"));
         for moment in (draft.first_moment() + 1..draft.recording.end).step_by(23) {
-            let added = DraftEdit::AddPassage(View::Stage).apply(&mut draft, None, moment);
+            let added = DraftEdit::AddPassage(NamedView::default()).apply(&mut draft, None, moment);
             assert!(matches!(added, Ok(_) | Err(Key::EditorRefusedTaken)));
         }
 

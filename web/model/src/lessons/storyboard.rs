@@ -1,12 +1,14 @@
 //! The picture of each passage of a lesson: `"show"` in a scenario file.
 
-use crate::action::{Highlight, View};
-use crate::texts::Key;
+use crate::action::view_options::{ViewAction, ViewOptions};
+use crate::action::{Highlight, Parts, View};
+use crate::texts::{Key, Texts};
 use serde_json::Value;
 use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::scenario::{Player, Run, RunStep, Setup};
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::ClientId;
+use zebu_core::sim::spec::Protocol;
 use zebu_core::tree::path;
 
 /// The most characters of a file that a message repeats.
@@ -40,10 +42,19 @@ pub struct Storyboard {
     passages: Vec<Show>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Show {
-    pub view: View,
+    pub view: NamedView,
+    pub parts: Parts,
     pub highlight: Highlight,
+}
+
+/// What `"view"` can name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NamedView {
+    Plain(View),
+    /// The stage, one message at a time.
+    Following,
 }
 
 /// What is wrong with a `"show"`, as a message.
@@ -62,9 +73,8 @@ impl Storyboard {
         }
 
         for (index, step) in run.steps().iter().enumerate() {
-            let view =
-                storyboard.passages.last().or(storyboard.opening.as_ref()).map_or(View::Stage, |before| before.view);
-            let mut show = Show { view, highlight: Highlight::default() };
+            let before = storyboard.passages.last().or(storyboard.opening.as_ref());
+            let mut show = before.map(Show::without_highlight).unwrap_or_default();
 
             let written = written(step);
             if !written.is_null() {
@@ -84,7 +94,7 @@ impl Storyboard {
         }
 
         // Without the first passage's highlight, which could give the answer to its question away.
-        let first = storyboard.passages.first().map(|first| Show { view: first.view, highlight: Highlight::default() });
+        let first = storyboard.passages.first().map(Show::without_highlight);
         storyboard.opening = storyboard.opening.or(first);
         Ok(storyboard)
     }
@@ -96,11 +106,16 @@ impl Storyboard {
 }
 
 impl Show {
+    fn without_highlight(&self) -> Show {
+        Show { view: self.view, parts: self.parts, highlight: Highlight::default() }
+    }
+
     fn read(&mut self, written: &Value, setup: &Setup) -> Result<(), ShowError> {
         let wrong_form = |found: &Value| ShowError::new(Key::StoryboardWrongForm, found);
         for (field, value) in written.as_object().ok_or_else(|| wrong_form(written))? {
             match field.as_str() {
                 "view" => self.view = read_view(value, setup.spec())?,
+                "parts" => self.parts = read_parts(value)?,
                 "highlight" => {
                     for thing in value.as_array().ok_or_else(|| wrong_form(value))? {
                         let added = thing.as_str().and_then(|name| add(&mut self.highlight, name, setup));
@@ -111,6 +126,66 @@ impl Show {
             }
         }
         Ok(())
+    }
+}
+
+impl NamedView {
+    /// Those that a lesson about any subject can use.
+    pub fn usual() -> impl Iterator<Item = NamedView> {
+        View::ALL.into_iter().map(NamedView::Plain).chain([NamedView::Following])
+    }
+
+    fn all() -> impl Iterator<Item = NamedView> {
+        NamedView::usual().chain([NamedView::Plain(View::Seat)])
+    }
+
+    /// The view that has this name in a file.
+    pub fn parse(name: &str) -> Option<NamedView> {
+        if name == "stage" {
+            return Some(NamedView::Plain(View::Stage));
+        }
+        NamedView::all().find(|view| view.name() == name)
+    }
+
+    /// The one that is open.
+    pub fn of(options: &ViewOptions) -> NamedView {
+        if options.is_following() { NamedView::Following } else { NamedView::Plain(options.view) }
+    }
+
+    pub(crate) fn open(self, options: &mut ViewOptions) {
+        options.choose(ViewAction::Show(self.view()));
+        options.follows = self == NamedView::Following;
+    }
+
+    pub fn name(self) -> &'static str {
+        match self {
+            NamedView::Plain(view) => view.name(),
+            NamedView::Following => "one-message",
+        }
+    }
+
+    pub fn title(self, texts: &Texts) -> String {
+        match self {
+            NamedView::Plain(view) => view.title(texts),
+            NamedView::Following => texts.t(Key::ViewOneMessage),
+        }
+    }
+
+    pub fn suits(self, protocol: Protocol) -> bool {
+        self.view().suits(protocol)
+    }
+
+    pub fn view(self) -> View {
+        match self {
+            NamedView::Plain(view) => view,
+            NamedView::Following => View::Stage,
+        }
+    }
+}
+
+impl Default for NamedView {
+    fn default() -> NamedView {
+        NamedView::Plain(View::Stage)
     }
 }
 
@@ -130,21 +205,20 @@ pub fn written(step: &RunStep) -> Value {
     step.show.as_deref().and_then(|show| serde_json::from_str(show).ok()).unwrap_or_default()
 }
 
-/// The view that has this name in a file.
-pub fn view_named(name: &str) -> Option<View> {
-    views_of_files().find(|view| view.name() == name)
-}
-
-fn views_of_files() -> impl Iterator<Item = View> {
-    View::ALL.into_iter().chain([View::Seat])
-}
-
-fn read_view(name: &Value, world: &WorldSpec) -> Result<View, ShowError> {
-    let views = || views_of_files().filter(|view| view.suits(world.protocol));
-    views().find(|view| name.as_str() == Some(view.name())).ok_or_else(|| {
-        let names: Vec<&str> = views().map(View::name).collect();
+fn read_view(name: &Value, world: &WorldSpec) -> Result<NamedView, ShowError> {
+    let suits = |view: &NamedView| view.suits(world.protocol);
+    name.as_str().and_then(NamedView::parse).filter(suits).ok_or_else(|| {
+        let names: Vec<&str> = NamedView::all().filter(suits).map(NamedView::name).collect();
         ShowError::new(Key::StoryboardWrongView, name).with("views", names.join(", "))
     })
+}
+
+fn read_parts(list: &Value) -> Result<Parts, ShowError> {
+    let names = list.as_array().ok_or_else(|| ShowError::new(Key::StoryboardWrongForm, list))?;
+    match names.iter().find(|name| !Parts::NAMES.iter().any(|known| *name == known)) {
+        Some(unknown) => Err(ShowError::new(Key::StoryboardWrongPart, unknown).with("parts", Parts::NAMES.join(", "))),
+        None => Ok(Parts::named(|part| names.iter().any(|name| name == part))),
+    }
 }
 
 /// Adds what `name` stands for; `None` if it is no name.

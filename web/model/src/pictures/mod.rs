@@ -109,6 +109,7 @@ impl Scene<'_> {
     fn draw_all(&self, view: View) -> Drawing {
         let root = match view {
             View::Tree => tree::draw(self),
+            View::Stage if self.options.follows => follow::draw(self),
 
             // The last three scroll, and have their own components.
             View::Stage | View::SpaceTime | View::Health | View::Applications | View::Incidents => {
@@ -116,7 +117,6 @@ impl Scene<'_> {
             }
             View::Seat => return stage::seat::stage(self).drawing,
 
-            View::OneMessage => follow::draw(self),
             View::Logs => diagrams::logs::draw(self),
             View::Votes => diagrams::votes::draw(self),
             View::Timers => diagrams::timers::draw(self),

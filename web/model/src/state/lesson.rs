@@ -9,7 +9,7 @@ use crate::history::driver::{Driver, ScenarioOutcome};
 use crate::history::run_until::Goal;
 use crate::history::timeline::Timeline;
 use crate::lessons::scenarios;
-use crate::lessons::storyboard::{Lesson, Show};
+use crate::lessons::storyboard::{Lesson, NamedView, Show};
 use crate::puzzle::ladder::Puzzle;
 use crate::puzzle::referee::Referee;
 use crate::state::effect::Effect;
@@ -82,7 +82,12 @@ impl OpenLesson {
     }
 
     pub(super) fn uses(&self, view: View) -> bool {
-        self.pictures().any(|show| show.view == view)
+        self.pictures().any(|show| show.view == NamedView::Plain(view))
+    }
+
+    /// Whether it shows one message at a time in any passage.
+    pub(super) fn follows(&self) -> bool {
+        self.pictures().any(|show| show.view == NamedView::Following)
     }
 
     /// Whether the run has left the lesson's plan.

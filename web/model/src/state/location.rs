@@ -1,7 +1,7 @@
 //! The address of what is on screen.
 
+use crate::action::Dialog;
 use crate::action::view_options::ViewOptions;
-use crate::action::{Dialog, View};
 use crate::course::page::Page;
 use crate::exam::form::Form;
 use crate::route::{Route, RunAddress, Settings, Source};
@@ -158,6 +158,6 @@ impl Location<'_> {
     }
 
     fn is_following(&self) -> bool {
-        self.view_options.view == View::OneMessage
+        self.view_options.is_following()
     }
 }

@@ -110,7 +110,7 @@ impl Mode {
 
     /// Whether the lesson itself chooses the view "One message".
     pub(super) fn lesson_follows(&self) -> bool {
-        self.lesson().is_some_and(|open| open.uses(View::OneMessage))
+        self.lesson().is_some_and(OpenLesson::follows)
     }
 
     /// Whether the run can't be repeated from a seed.

@@ -5,10 +5,10 @@ use crate::widgets::forms::value_at;
 use crate::widgets::{icons, options};
 use yew::prelude::*;
 use zebu_core::scenario::{Question, Text};
-use zebu_lab_model::action::View;
+use zebu_lab_model::action::{Parts, View};
 use zebu_lab_model::editor::draft::{Draft, Field, Passage};
 use zebu_lab_model::editor::edit::{DraftEdit, Edit};
-use zebu_lab_model::lessons::storyboard::view_named;
+use zebu_lab_model::lessons::storyboard::NamedView;
 use zebu_lab_model::texts::Key;
 
 /// More choices don't fit on a phone together with the picture.
@@ -66,10 +66,12 @@ fn start_form(controls: &Controls, draft: &Draft) -> Html {
 }
 
 fn passage_form(controls: &Controls, draft: &Draft, passage: &Passage, now: u64) -> Html {
+    let is_stage = NamedView::parse(&passage.view).is_some_and(|named| named.view() == View::Stage);
     html! {
         <div class="editor-form">
             { controls.field(Key::EditorCaption, Key::EditorCaptionHint, Field::Caption, &passage.caption) }
             { view_list(controls, draft, &passage.view) }
+            if is_stage { { part_list(controls, passage.parts) } }
             if let Some(question) = &passage.question { { question_form(controls, question) } }
             <div class="editor-row">
                 if passage.question.is_none() { { controls.change(Key::EditorAddQuestion, DraftEdit::AddQuestion) } }
@@ -83,12 +85,12 @@ fn passage_form(controls: &Controls, draft: &Draft, passage: &Passage, now: u64)
 }
 
 fn view_list(controls: &Controls, draft: &Draft, chosen: &str) -> Html {
-    let suitable = View::ALL.into_iter().filter(|view| view.suits(draft.recording.setup.spec().protocol));
-    let views = suitable.chain(view_named(chosen).filter(|view| !View::ALL.contains(view)));
+    let suitable = NamedView::usual().filter(|view| view.suits(draft.recording.setup.spec().protocol));
+    let views = suitable.chain(NamedView::parse(chosen).filter(|view| NamedView::usual().all(|usual| usual != *view)));
     let entries = views.map(|view| (view.name().into(), view.title(&controls.texts))).collect();
     let onchange = controls.send.reform(|event: Event| {
         let name = value_at(&event);
-        Edit::Draft(DraftEdit::View(view_named(&name).unwrap_or_default()))
+        Edit::Draft(DraftEdit::View(NamedView::parse(&name).unwrap_or_default()))
     });
 
     html! {
@@ -96,6 +98,21 @@ fn view_list(controls: &Controls, draft: &Draft, chosen: &str) -> Html {
             <b>{ controls.texts.t(Key::EditorView) }</b>
             <select {onchange}>{ options(entries, chosen) }</select>
         </label>
+    }
+}
+
+fn part_list(controls: &Controls, parts: Parts) -> Html {
+    let switch = |name, checked: bool, toggled| {
+        let onchange = controls.on(Edit::Draft(DraftEdit::Parts(toggled)));
+        html! { <label class="editor-row"><input type="checkbox" {checked} {onchange}/>{ controls.texts.t(name) }</label> }
+    };
+
+    html! {
+        <div class="editor-row">
+            { switch(Key::EditorPartPhases, parts.phases, Parts { phases: !parts.phases, ..parts }) }
+            { switch(Key::EditorPartLogs, parts.logs, Parts { logs: !parts.logs, ..parts }) }
+            { switch(Key::EditorPartZnodes, parts.znodes, Parts { znodes: !parts.znodes, ..parts }) }
+        </div>
     }
 }
 

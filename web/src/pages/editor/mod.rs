@@ -14,6 +14,7 @@ use zebu_lab_model::editor::draft::Draft;
 use zebu_lab_model::editor::edit::{DraftEdit, Edit};
 use zebu_lab_model::editor::session::{Editor, Screen};
 use zebu_lab_model::editor::storage::Saved;
+use zebu_lab_model::lessons::storyboard::NamedView;
 use zebu_lab_model::route::Route;
 use zebu_lab_model::state::State;
 use zebu_lab_model::texts::Key;
@@ -30,9 +31,13 @@ pub fn focus_after(edit: &Edit) -> Option<&'static str> {
         Edit::Draft(DraftEdit::AddPassage(_)) | Edit::Record(..) => Some(".editor-form textarea"),
         Edit::Draft(DraftEdit::AddQuestion) => Some(".editor-question textarea"),
         Edit::Draft(DraftEdit::AddChoice) => Some(".editor-choice:has(+ label) textarea"),
-        Edit::Draft(DraftEdit::Type(..) | DraftEdit::View(_) | DraftEdit::Answer(_) | DraftEdit::ToggleLanguages) => {
-            None
-        }
+        Edit::Draft(
+            DraftEdit::Type(..)
+            | DraftEdit::View(_)
+            | DraftEdit::Parts(_)
+            | DraftEdit::Answer(_)
+            | DraftEdit::ToggleLanguages,
+        ) => None,
         Edit::Undo | Edit::Share => None,
         _ => Some(".editor-card.is-open > button, .editor-start"),
     }
@@ -132,7 +137,7 @@ impl<'a> Page<'a> {
 
     fn side(&self, draft: &Draft) -> Html {
         let (controls, now) = (&self.controls, self.state.timeline().moment());
-        let add = Edit::Draft(DraftEdit::AddPassage(self.state.view_options.view));
+        let add = Edit::Draft(DraftEdit::AddPassage(NamedView::of(&self.state.view_options)));
         let hint = match draft.passages.last() {
             None => Key::EditorHintFirst,
             Some(last) if now > last.end => Key::EditorHintBeyond,

@@ -18,20 +18,17 @@ pub struct Props {
     pub protocol: Protocol,
     /// The lesson uses [`View::Seat`].
     pub has_seat: bool,
-    pub can_follow: bool,
     /// Without events, real servers have no views of the protocol.
     pub has_events: bool,
 }
 
 /// The first views as buttons, where the style sheet finds room for them, and all as a list.
 #[component]
-pub fn ViewSwitch(&Props { shown, protocol, has_seat, can_follow, has_events }: &Props) -> Html {
+pub fn ViewSwitch(&Props { shown, protocol, has_seat, has_events }: &Props) -> Html {
     let Lab { texts, send } = use_lab();
     let usual: &[View] = if texts.is_real { &View::LIVE } else { &View::ALL };
     let offered = move || has_seat.then_some(View::Seat).into_iter().chain(usual.iter().copied());
-    let has_subject = |view: &View| {
-        view.suits(protocol) && (can_follow || *view != View::OneMessage) && (has_events || view.is_for_operators())
-    };
+    let has_subject = |view: &View| view.suits(protocol) && (has_events || view.is_for_operators());
     let views = || offered().filter(|view| has_subject(view) || *view == shown);
     let has_button = |view: &View| if texts.is_real { view.is_for_operators() } else { FIRST.contains(view) };
     let show = |view| Action::View(ViewAction::Show(view));

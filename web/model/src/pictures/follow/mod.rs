@@ -9,7 +9,7 @@ mod messages;
 mod rule_list;
 mod trail;
 
-use crate::action::{Action, Target, View};
+use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::follow::reaction::Reaction;
 use crate::follow::rules::Topic;
@@ -39,7 +39,7 @@ pub fn draw(scene: &Scene<'_>) -> Group {
     let (layout, taken) = Layout::new(scene);
     let mut canvas = Canvas { scene, layout, topic, subject: subject(scene), taken };
 
-    let mut root = Group::new(View::OneMessage.name(), "one-message");
+    let mut root = Group::new("one-message", "one-message");
     root.rect("follow-ground", canvas.layout.stage, canvas.layout.size);
 
     // What is drawn first has the first choice of the free room.

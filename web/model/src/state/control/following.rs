@@ -1,4 +1,4 @@
-//! Chooses the view, and passes actions to the view "One message".
+//! Chooses the view, and passes actions to the part that follows messages.
 
 use crate::action::view_options::ViewAction;
 use crate::action::{Action, View};
@@ -15,7 +15,7 @@ use zebu_core::id::ServerId;
 impl State {
     pub(super) fn choose_view(&mut self, choice: ViewAction) {
         let answers = matches!(choice, ViewAction::Answer(..));
-        if matches!(choice, ViewAction::Show(_) | ViewAction::Tree(_)) {
+        if matches!(choice, ViewAction::Show(_) | ViewAction::Following(_) | ViewAction::Tree(_)) {
             self.menu = None;
         }
         self.view_options.choose(choice);
@@ -40,7 +40,7 @@ impl State {
         let known = you.filter(|id| self.playback.servers().contains(id));
         if self.mode.can_follow(&self.playback) {
             self.pause();
-            self.show_view(View::OneMessage);
+            self.choose_view(ViewAction::Following(true));
             self.choose_view(ViewAction::TakePlace(known));
         }
         if known != you {
@@ -52,8 +52,8 @@ impl State {
     pub(super) fn reduce_following(&mut self, action: &Action) -> bool {
         let is_free = self.scenario().is_none();
         match action {
-            Action::NextMessage if self.mode.can_follow(&self.playback) => {
-                self.show_view(View::OneMessage);
+            Action::NextMessage | Action::Follow(_) if self.mode.can_follow(&self.playback) => {
+                self.choose_view(ViewAction::Following(true));
                 self.pause();
                 self.next_reaction();
             }

@@ -56,11 +56,11 @@ impl State {
             Action::Pause => self.pause(),
             Action::Toggle if self.playback.player.is_playing() => self.pause(),
             Action::Toggle => self.playback.play(),
-            Action::Step => self.step_forward(),
-            Action::StepBack => self.pause_at(self.playback.timeline.moment().saturating_sub(1)),
+            Action::Step | Action::NextWave => self.step_forward(),
+            Action::StepBack | Action::PreviousWave => self.pause_at(self.playback.timeline.moment().saturating_sub(1)),
             Action::NextMilestone => self.until(Goal::Milestone),
-            // Only the view "One message" takes these.
-            Action::NextMessage | Action::Decide(_) => return false,
+            // Only following takes these.
+            Action::NextMessage | Action::Follow(_) | Action::Decide(_) => return false,
             Action::Exercise(exercise) => {
                 self.begin_exercise(exercise);
                 self.lead_in();

@@ -17,6 +17,7 @@ impl State {
         self.begin_free();
         self.playback.player.set_speed(0);
         self.view_options.view = View::Stage;
+        self.view_options.follows = false;
         self.view_options.highlight = welcome::highlight();
 
         self.settle();

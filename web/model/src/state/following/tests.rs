@@ -35,7 +35,7 @@ fn said(state: &State) -> String {
 
 fn assert_legible(state: &State) {
     for (width, height, smallest_type) in SCREENS {
-        let drawing = Scene { size: (width, height), smallest_type, ..state.scene() }.draw(View::OneMessage);
+        let drawing = Scene { size: (width, height), smallest_type, ..state.scene() }.draw(View::Stage);
         assert_eq!(check::faults(&drawing, smallest_type), [""; 0], "{width} px: {}", said(state));
         assert!(!check::words(&drawing).contains(['{', '}']) && !check::words(&drawing).contains("rules."));
     }
@@ -74,7 +74,7 @@ fn the_three_lessons_have_about_ten_messages_each_with_its_text_and_its_rule() {
 
             let label = state.viewpoint().wording(&state.playback).label(&message.message);
             for (width, height, smallest_type) in SCREENS {
-                let drawing = Scene { size: (width, height), smallest_type, ..state.scene() }.draw(View::OneMessage);
+                let drawing = Scene { size: (width, height), smallest_type, ..state.scene() }.draw(View::Stage);
                 let words = check::words(&drawing);
                 let has_label = words.contains(&label) || subject == Subject::Recovery && words.contains(" 1:3");
                 assert!(has_label && !words.contains('…'), "{width} px, {label}: {words}");
@@ -168,7 +168,7 @@ fn a_phone_has_room_for_the_client_of_five_servers() {
         let mut state = State::after(Action::Exercise(Exercise { subject: Subject::Write, seed }));
         next(&mut state);
 
-        let drawing = Scene { size: (390.0, 459.0), smallest_type: 12.0, ..state.scene() }.draw(View::OneMessage);
+        let drawing = Scene { size: (390.0, 459.0), smallest_type: 12.0, ..state.scene() }.draw(View::Stage);
         assert!(check::words(&drawing).split('|').any(|word| word == "A"), "{seed}");
     }
 }
@@ -335,5 +335,5 @@ fn a_snapshot_is_announced_without_an_election_and_shown_on_the_disk() {
     assert!(!said(&state).contains("vote"), "{}", said(&state));
 
     state.finish_passage();
-    assert!(check::words(&state.scene().draw(View::OneMessage)).contains("… 2:2"));
+    assert!(check::words(&state.scene().draw(View::Stage)).contains("… 2:2"));
 }

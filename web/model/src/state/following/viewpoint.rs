@@ -1,6 +1,5 @@
 //! Whose reactions are followed, and from when on.
 
-use crate::action::View;
 use crate::action::view_options::ViewOptions;
 use crate::follow::Followed;
 use crate::follow::reaction::{Consequence, Reaction};
@@ -25,7 +24,7 @@ impl<'a> Viewpoint<'a> {
     }
 
     pub(in crate::state) fn is_following(self) -> bool {
-        self.options.view == View::OneMessage
+        self.options.is_following()
     }
 
     pub(super) fn wording(self, playback: &'a Playback) -> Wording<'a> {

@@ -3,10 +3,11 @@
 #[cfg(test)]
 mod tests;
 
+use crate::action::Highlight;
 use crate::action::view_options::ViewOptions;
-use crate::action::{Highlight, View};
 use crate::history::event_index::Entry;
 use crate::history::timeline::Timeline;
+use crate::lessons::storyboard::NamedView;
 use crate::pictures::{CLASS_TYPE, SMALL_TYPE};
 use crate::state::lesson::OpenLesson;
 use crate::state::playback::Playback;
@@ -74,11 +75,14 @@ impl SceneMemory {
         // Within a passage, the user's own choice of a view holds.
         let is_new = self.passages_begun.replace(passages_begun) != Some(passages_begun);
         // Whoever has begun to follow messages goes on with that.
-        let may_choose = lesson.uses(View::OneMessage) || options.view != View::OneMessage;
-        let changes_view =
-            is_new && may_choose && show.view != options.view && show.view.suits(playback.setup.spec().protocol);
+        let may_choose = lesson.follows() || !options.is_following();
+        let is_other = show.view != NamedView::of(options) && show.view.suits(playback.setup.spec().protocol);
+        let changes_view = is_new && may_choose && is_other;
         if changes_view {
-            options.view = show.view;
+            show.view.open(options);
+        }
+        if is_new {
+            options.parts = show.parts;
         }
 
         // After a command, the story is the user's.
