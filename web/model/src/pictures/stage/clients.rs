@@ -1,7 +1,7 @@
 //! The clients, each beside its server, with its last request and what became of it.
 
 use super::layout::{ClientPlace, Seat};
-use super::{Canvas, LOOK_BACK};
+use super::{Canvas, home};
 use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::{Area, Point};
@@ -13,7 +13,7 @@ use zebu_core::collections::order;
 use zebu_core::error::ZkError;
 use zebu_core::id::ServerId;
 use zebu_core::recipe::State;
-use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::command::ClientId;
 use zebu_core::typed::message::{ClientResponse, Operation};
 use zebu_core::typed::trace::{SessionChange, TraceEvent};
 use zebu_core::typed::view::{ClientView, Place, TranscriptEntry};
@@ -34,22 +34,6 @@ pub(super) fn seats(scene: &Scene<'_>, offers_client: bool) -> Vec<Seat> {
         seats.extend(free.map(|id| (id, None)));
     }
     seats
-}
-
-/// A client without a connection tries one server after the other. It stays where it was until one accepts it.
-pub fn home(scene: &Scene<'_>, client: &ClientView) -> Option<ServerId> {
-    if client.connected {
-        return client.server;
-    }
-    let last = scene.events.iter().rev().take(LOOK_BACK).find_map(|entry| match &*entry.what {
-        TraceEvent::Session { client: who, what: SessionChange::Resumed { server }, .. }
-        | TraceEvent::Asked { client: who, server: Some(server), .. }
-        | TraceEvent::Command { command: Command::Connect { client: who, server } } => {
-            (*who == client.id).then_some(*server)
-        }
-        _ => None,
-    });
-    last.or(scene.view.servers.first().map(|server| server.id))
 }
 
 impl Canvas<'_> {

@@ -3,6 +3,7 @@
 
 pub(super) mod arrangement;
 mod card;
+mod client_home;
 mod clients;
 mod detours;
 pub mod gestures;
@@ -27,7 +28,7 @@ use crate::history::messages::Side;
 use crate::pictures::Scene;
 use crate::pictures::quorum_rule::QuorumRule;
 use crate::texts::Key;
-pub use clients::home;
+pub use client_home::home;
 pub(super) use clients::request_and_result;
 pub use holdings::subject;
 use islands::Island;

@@ -65,7 +65,7 @@ fn a_minority_gets_too_few_acks_and_the_majority_begins_an_epoch() {
     assert!(shown(&state).contains("elected") && !shown(&state).contains("/seat = A"), "{}", shown(&state));
 
     step_until(&mut state, |state| !state.view().servers[3].serving && state.view().clients[0].waiting.is_none());
-    ask(&mut state, 0, 4, "set /seat B");
+    ask(&mut state, 0, 1, "set /seat B");
     step_until(&mut state, |state| state.view().clients[0].transcript.last().unwrap().response().is_some());
     assert!(shown(&state).contains("then done"), "{}", shown(&state));
 }

@@ -4,7 +4,7 @@ use crate::drawing::point;
 use crate::geometry::Area;
 use crate::pictures::Scene;
 use crate::pictures::stage::layout::{ClientPlace, Detail, IslandPlace, Layout};
-use crate::pictures::stage::{clients, islands};
+use crate::pictures::stage::{home, islands};
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 
@@ -59,7 +59,7 @@ fn customers(scene: &Scene<'_>, servers: &[(ServerId, Area)], y: f64, size: f64)
     let (middle, width) = (scene.size.0 / 2.0, CUSTOMER_WIDTH * size);
     let below = |home| servers.iter().find(|(id, _)| Some(*id) == home).map_or(middle, |(_, card)| card.middle().x);
     let present = scene.view.clients.iter().filter(|client| !client.ended).take((scene.size.0 / width) as usize);
-    let wanted: Vec<_> = present.map(|client| (client.id, below(clients::home(scene, client)))).collect();
+    let wanted: Vec<_> = present.map(|client| (client.id, below(home(scene, client)))).collect();
     let is_crowded =
         wanted.iter().any(|(id, x)| wanted.iter().any(|other| other.0 != *id && (other.1 - x).abs() < size));
 
