@@ -2,6 +2,7 @@
 
 use crate::action::{Action, Highlight};
 use crate::history::timeline::Timeline;
+use crate::pictures::stage::islands;
 use crate::state::playback::Playback;
 use crate::texts::{Key, Texts, capital};
 use zebu_core::id::{Epoch, ServerId};
@@ -12,6 +13,10 @@ use zebu_core::typed::trace::TraceEvent;
 use zebu_core::typed::view::{ClientView, DisplayState, ServerView};
 
 pub(super) const WRITER: ClientId = ClientId(0);
+
+/// The clients that write, each only while those before it wait behind a wall.
+const WRITERS: [ClientId; 3] = [WRITER, ClientId(1), ClientId(2)];
+
 pub(super) const ZNODE: &str = "/orders";
 
 /// The first value. Smaller ones could be taken for the numbers of servers.
@@ -175,8 +180,10 @@ pub(super) fn is_settled(playback: &Playback) -> bool {
 pub(super) fn next_write(playback: &Playback) -> Option<Command> {
     let leader = playback.leader()?;
     let Some(writer) = writer(playback) else {
-        let follower = playback.view.servers.iter().find(|server| server.serving && server.id != leader.id)?;
-        return Some(Command::Connect { client: WRITER, server: follower.id });
+        let side = majority(playback)?;
+        let mut serving = playback.view.servers.iter().filter(|server| server.serving && side.contains(&server.id));
+        let follower = serving.find(|server| server.id != leader.id)?;
+        return Some(Command::Connect { client: writer_id(playback), server: follower.id });
     };
     if !writer.connected || writer.paused || writer.cut || writer.waiting.is_some() {
         return None;
@@ -188,11 +195,32 @@ pub(super) fn next_write(playback: &Playback) -> Option<Command> {
         }
         None => format!("create {ZNODE} {FIRST_VALUE}"),
     };
-    Some(Command::Ask { client: WRITER, line, via: None })
+    Some(Command::Ask { client: writer.id, line, via: None })
 }
 
+/// The client whose turn it is to write, if it exists.
 pub(super) fn writer(playback: &Playback) -> Option<&ClientView> {
-    playback.view.clients.iter().find(|client| client.id == WRITER && !client.ended)
+    living_client(playback, writer_id(playback))
+}
+
+/// While a writer waits behind a wall, the next one shows that the majority can write.
+fn writer_id(playback: &Playback) -> ClientId {
+    let Some(side) = majority(playback) else { return WRITER };
+    let is_stranded = |client: &ClientView| {
+        let waits = !client.connected || client.waiting.is_some();
+        waits && client.server.is_some_and(|server| !side.contains(&server))
+    };
+    WRITERS.into_iter().find(|id| !living_client(playback, *id).is_some_and(is_stranded)).unwrap_or(WRITER)
+}
+
+/// The leader's island, if it has a majority of the servers.
+fn majority(playback: &Playback) -> Option<Vec<ServerId>> {
+    let leader = playback.leader()?.id;
+    islands::of(&playback.view).into_iter().find(|island| island.contains(&leader) && island.len() >= playback.quorum())
+}
+
+fn living_client(playback: &Playback, id: ClientId) -> Option<&ClientView> {
+    playback.view.clients.iter().find(|client| client.id == id && !client.ended)
 }
 
 fn is_write_pending(playback: &Playback) -> bool {
