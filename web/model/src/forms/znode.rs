@@ -1,6 +1,24 @@
-//! Makes the lines of requests about a znode.
+//! Makes the lines of requests about a znode, and chooses who sends them.
 
+use crate::pictures::stage::islands;
 use crate::texts::Key;
+use zebu_core::id::ServerId;
+use zebu_core::sim::command::ClientId;
+use zebu_core::typed::view::{ClientView, WorldView};
+
+/// The clients that can send a request about a znode of `server`, the best choice first. The new client `free` is better
+/// than one that is busy or behind a wall, whose write would not be seen in that tree.
+pub fn senders(view: &WorldView, server: ServerId, free: ClientId) -> Vec<ClientId> {
+    let side = islands::of(view).into_iter().find(|island| island.contains(&server)).unwrap_or_default();
+    let is_ready = |client: &&ClientView| {
+        client.recipe.is_none() && !client.cut && client.server.is_none_or(|own| side.contains(&own))
+    };
+
+    let awake = view.clients.iter().filter(|client| !client.ended && !client.paused);
+    let ready = awake.clone().filter(is_ready).map(|client| client.id);
+    let others = awake.filter(|client| !is_ready(client)).map(|client| client.id);
+    ready.chain([free]).chain(others).collect()
+}
 
 pub fn child(parent: &str, name: &str) -> Result<String, Key> {
     if name.is_empty() || name.contains('/') {

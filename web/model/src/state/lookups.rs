@@ -46,7 +46,7 @@ impl Live {
                 (tree_address(mirror?, &options.tree)?, f64::INFINITY)
             }
             Topic::Tree if shows(View::Tree) => (tree_address(mirror?, &options.tree)?, OFTEN),
-            Topic::Znode if shows(View::Tree) => (znode_address(&options.tree)?, SOMETIMES),
+            Topic::Znode if shows(View::Tree) || shows(View::Stage) => (znode_address(&options.tree)?, SOMETIMES),
             Topic::Applications if shows(View::Applications) => ("live/applications".into(), OFTEN),
             Topic::Incidents if self.is_connected() => {
                 let is_urgent = view == View::Incidents || self.lookups.has_no_leader();

@@ -10,9 +10,9 @@ use gestures::Gestures;
 use popover::Popover;
 use toolbar::Toolbar;
 use yew::prelude::*;
-use zebu_core::sim::command::ClientId;
 use zebu_lab_model::action::{TreeAction, View};
-use zebu_lab_model::drawing::point;
+use zebu_lab_model::drawing::{Drawing, point};
+use zebu_lab_model::forms::znode::senders;
 use zebu_lab_model::pictures::tree::Details;
 use zebu_lab_model::state::State;
 
@@ -20,12 +20,7 @@ use zebu_lab_model::state::State;
 pub fn view(state: &State, glides: bool, read: Option<Html>, problem: Option<Html>) -> Html {
     let (scene, options) = (state.scene(), &state.view_options.tree);
     let drawing = scene.draw(View::Tree);
-    let popover = Details::opened(&scene).map(|details| {
-        let at = drawing.place_of(&TreeAction::Open(options.opened.clone()).into());
-        let at = at.map_or(point(0.5, 0.5), |at| point(at.x / drawing.size.0, at.y / drawing.size.1));
-        let (key, is_real) = (details.path.clone(), state.live().is_some());
-        html! { <Popover {key} {details} {at} clients={senders(state)} free={state.playback.free_client()} {is_real} {read}/> }
-    });
+    let popover = popover(state, &drawing, read);
 
     html! {
         <div class="tree-view">
@@ -34,19 +29,24 @@ pub fn view(state: &State, glides: bool, read: Option<Html>, problem: Option<Htm
             </Gestures>
             <Toolbar search={options.search.clone()} zoom={options.zoom}/>
             { problem }
-            if let Some(popover) = popover { { popover } }
+            { popover }
         </div>
     }
 }
 
-/// The clients that can send a request, the best choice first. There are none if real servers take no commands.
-fn senders(state: &State) -> Vec<ClientId> {
-    if state.live().is_some_and(|live| !live.has_controls()) {
-        return Vec::new();
-    }
-    let awake = |is_busy: bool| {
-        let clients = state.view().clients.iter().filter(|client| !client.ended && !client.paused);
-        clients.filter(move |client| (client.recipe.is_some() || client.cut) == is_busy).map(|client| client.id)
-    };
-    awake(false).chain([state.playback.free_client()]).chain(awake(true)).collect()
+/// The popover of the open znode, beside its place in `drawing`.
+pub fn popover(state: &State, drawing: &Drawing, read: Option<Html>) -> Option<Html> {
+    let (server, key) = state.view_options.tree.opened.clone()?;
+    let details = Details::opened(&state.scene())?;
+
+    let at = drawing.place_of(&TreeAction::Open(Some((server, key.clone()))).into());
+    let at = at.map_or(point(0.5, 0.5), |at| point(at.x / drawing.size.0, at.y / drawing.size.1));
+
+    let free = state.playback.free_client();
+    let takes_requests = state.live().is_none_or(|live| live.has_controls());
+    let clients = if takes_requests { senders(state.view(), server, free) } else { Vec::new() };
+
+    let is_real = state.live().is_some();
+    let can_fold = state.view_options.view == View::Tree;
+    Some(html! { <Popover {key} {details} {server} {at} {clients} {free} {is_real} {can_fold} {read}/> })
 }

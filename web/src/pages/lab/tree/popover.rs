@@ -5,6 +5,7 @@ use crate::widgets::context::{Lab, use_lab};
 use crate::widgets::icons;
 use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
+use zebu_core::id::ServerId;
 use zebu_core::sim::command::ClientId;
 use zebu_lab_model::action::{Action, TreeAction};
 use zebu_lab_model::forms::request::word;
@@ -25,6 +26,8 @@ const KINDS: [(&str, Key); 5] = [
 #[derive(Properties, PartialEq)]
 pub(super) struct Props {
     pub details: Details,
+    /// The server whose znode it is.
+    pub server: ServerId,
     /// The place of the znode, as shares of the picture.
     pub at: Point,
     /// Who can send a request. Without anyone the popover only informs.
@@ -33,6 +36,8 @@ pub(super) struct Props {
     pub free: ClientId,
     /// The demo's clients set no watches.
     pub is_real: bool,
+    /// Only the enlarged tree can be folded.
+    pub can_fold: bool,
     /// What real servers have said about it now. It replaces the facts.
     pub read: Option<Html>,
 }
@@ -44,6 +49,8 @@ pub(super) fn Popover(props: &Props) -> Html {
     let form = Form {
         lab: lab.clone(),
         path: details.path.clone(),
+        free: props.free,
+        first_server: (!props.is_real).then_some(props.server),
         client: use_node_ref(),
         value: use_node_ref(),
         name: use_node_ref(),
@@ -72,7 +79,7 @@ pub(super) fn Popover(props: &Props) -> Html {
                 if props.is_real { <p>{ texts.t(Key::ZnodesOnlyNow) }</p> }
             }
             if !props.clients.is_empty() { { form.view(props) } }
-            if details.has_children {
+            if details.has_children && props.can_fold {
                 <div class="znode-popover-row">
                     { button(texts.t(Key::ZnodesFold), choose(TreeAction::Fold(details.path.clone()))) }
                     { button(texts.t(Key::ZnodesUnfold), choose(TreeAction::Unfold(details.path.clone(), 0))) }
@@ -99,6 +106,9 @@ enum Request {
 struct Form {
     lab: Lab,
     path: String,
+    free: ClientId,
+    /// Where that new client connects.
+    first_server: Option<ServerId>,
     client: NodeRef,
     value: NodeRef,
     name: NodeRef,
@@ -182,7 +192,8 @@ impl Form {
             }
         };
         let client = ClientId(chosen(&self.client).parse().map_err(|_| Key::ZnodesProblemClient)?);
-        Ok(Action::Ask { client, via: None, line })
+        let via = if client == self.free { self.first_server } else { None };
+        Ok(Action::Ask { client, via, line })
     }
 }
 
