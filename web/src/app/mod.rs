@@ -232,6 +232,7 @@ impl Component for App {
                     <div class="stage-box" ref={self.stage_box.clone()} onclick={self.on_message(false)} oncontextmenu={self.on_message(true)}>
                         { self.shown_picture() }
                         { self.menu() }
+                        { self.znode_popover() }
                         { self.notice() }
                         { self.travel() }
                         { self.film_bar() }

@@ -208,7 +208,7 @@ impl App {
     }
 
     /// Messages that are listed: none during playback, since nobody could press one.
-    fn messages(&self) -> Vec<zebu_core::typed::view::Flight> {
+    pub(super) fn messages(&self) -> Vec<zebu_core::typed::view::Flight> {
         let s = &self.state;
         if s.player().is_playing() {
             return Vec::new();

@@ -59,7 +59,7 @@ impl App {
         let glides = !s.playback.jumped && !self.is_too_fast() && !self.reduced.holds();
         match s.view_options.view {
             View::Stage if !s.is_following() => html! {
-                <Stage stage={self.stage.clone()} {glides} packets={self.painter.root()}/>
+                <Stage stage={self.stage.clone()} clients={s.movable_clients()} {glides} packets={self.painter.root()}/>
             },
             View::Seat => with_messages(&self.stage, glides, self.painter.root()),
             View::Tree => {
@@ -95,6 +95,17 @@ impl App {
         self.painter.update(&messages, now, &self.stage, jumped);
     }
 
+    /// The popover of a znode of the stage. The enlarged tree brings its own.
+    pub(super) fn znode_popover(&self) -> Option<Html> {
+        let s = &self.state;
+        if s.view_options.view == View::Tree {
+            return None;
+        }
+
+        let read = s.znode_details().map(|answer| live::znode::view(&s.texts, &answer));
+        tree::popover(s, &self.stage.drawing, read)
+    }
+
     pub(super) fn menu(&self) -> Html {
         let s = &self.state;
         let Some(target) = s.menu.filter(|target| self.stage.has_controls || !matches!(target, Target::Client(_)))
@@ -107,7 +118,7 @@ impl App {
             <Menu {target} {at} size={s.size} view={s.view().clone()} active_faults={s.time.active_faults.clone()}
                 subject={subject(&scene)} home={client.and_then(|client| home(&scene, client))} free_client={s.playback.free_client()}
                 site={timed::site(s, target)} timed_faults={timed::menu(s, target)}
-                puzzle_moves={puzzle::controls::menu(s, target)}/>
+                movable_clients={s.movable_clients()} messages={self.messages()} puzzle_moves={puzzle::controls::menu(s, target)}/>
         }
     }
 
@@ -141,7 +152,8 @@ impl App {
 
     /// A click on a message opens its menu, with either button. A click on nothing closes the menu.
     pub(super) fn on_message(&self, is_right_click: bool) -> Callback<MouseEvent> {
-        let (send, is_simulated, is_open) = (self.send.clone(), self.state.live().is_none(), self.state.menu.is_some());
+        let (send, is_simulated) = (self.send.clone(), self.state.live().is_none());
+        let is_open = self.state.menu.is_some() || self.state.view_options.tree.opened.is_some();
         Callback::from(move |event: MouseEvent| {
             let around = |selector| event.target_dyn_into::<Element>()?.closest(selector).ok()?;
             let message =

@@ -74,6 +74,8 @@ mod time_travel_tests;
 #[cfg(test)]
 mod truth_tests;
 #[cfg(test)]
+mod wall_tests;
+#[cfg(test)]
 mod welcome_tests;
 #[cfg(test)]
 mod wording_tests;

@@ -6,6 +6,7 @@ use crate::history::run_until::Goal;
 use crate::history::timeline::Timeline;
 use crate::live::lookups;
 use crate::pictures::Scene;
+use crate::pictures::stage::gestures::moves::MovableClient;
 use crate::state::following::viewpoint::Viewpoint;
 use crate::state::following::your_turn::Turn;
 use crate::state::lesson_text::{self, ScenarioText};
@@ -84,6 +85,14 @@ impl State {
             size: scene::layout_size(self.size),
             smallest_type: scene::smallest_type(self.layout.is_classroom, self.size.0),
         }
+    }
+
+    /// The clients that can be moved by hand. A built-in puzzle has no such move.
+    pub fn movable_clients(&self) -> Vec<MovableClient> {
+        if self.playback.referee().is_some_and(|referee| referee.puzzle.is_some()) {
+            return Vec::new();
+        }
+        MovableClient::all(&self.scene())
     }
 
     pub fn narrator(&self) -> Narrator<'_> {

@@ -177,8 +177,13 @@ fn messages(t: &Texts, props: &Props) -> Html {
     if messages.is_empty() {
         return html! { <p class="quiet small">{ t.t(Key::FaultsMessagesNone) }</p> };
     }
+    html! { <div data-testid="messages">{ message_list(t, messages, active_faults) }</div> }
+}
+
+/// Buttons that open the menus of these messages.
+pub fn message_list(t: &Texts, messages: &[Flight], active_faults: &ActiveFaults) -> Html {
     html! {
-        <ul class="message-list" data-testid="messages">
+        <ul class="message-list">
             { for messages.iter().take(MESSAGES).map(|f| {
                 let held = active_faults.held.contains(&f.id);
                 let open = Action::Menu(Some(Target::Message(f.id)));

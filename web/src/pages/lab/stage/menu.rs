@@ -1,6 +1,6 @@
 //! The menu of a server, site, client, link or message in a picture.
 
-use crate::pages::lab::faults::{LinkForm, message_menu, message_name};
+use crate::pages::lab::faults::{LinkForm, message_list, message_menu, message_name};
 use crate::pages::lab::stage::write_form::WriteForm;
 use crate::widgets::context::{Lab, use_lab};
 use crate::widgets::{Button, icons, power};
@@ -12,11 +12,10 @@ use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command, DiskDamage};
 use zebu_core::sim::deployment::Location;
 use zebu_core::sim::fault::ActiveFaults;
-use zebu_core::typed::view::{ClientView, DisplayState, ServerView, WorldView};
-use zebu_lab_model::action::{Action, Panel, Target};
+use zebu_core::typed::view::{ClientView, DisplayState, Flight, Place, ServerView, WorldView};
+use zebu_lab_model::action::{Action, Panel, Target, TreeAction};
 use zebu_lab_model::geometry::Point;
-use zebu_lab_model::pictures::stage::gestures::move_to;
-use zebu_lab_model::pictures::stage::islands;
+use zebu_lab_model::pictures::stage::gestures::moves::{self, MovableClient, Offer};
 use zebu_lab_model::texts::{Key, Texts, capital, failures};
 
 /// The width of a menu, as in its style sheet, and its distance from the middle of its target.
@@ -36,6 +35,9 @@ pub struct Props {
     pub subject: Option<String>,
     /// For a client: the server beside which it is drawn.
     pub home: Option<ServerId>,
+    pub movable_clients: Vec<MovableClient>,
+    /// The messages in transit that can be chosen.
+    pub messages: Vec<Flight>,
     /// The name that a new client gets.
     pub free_client: ClientId,
     /// The target, if it is a site.
@@ -49,21 +51,26 @@ pub struct Props {
 pub fn Menu(props: &Props) -> Html {
     let Props { target, at, size, view, active_faults, .. } = props;
     let (lab, node) = (use_lab(), use_node_ref());
-    use_effect_with((*target, node.clone()), |(_, menu)| take_focus(menu));
+
+    // The menu of a message goes with it, and has to give the focus back then.
+    let is_gone = matches!(target, Target::Message(id) if view.flights.iter().all(|flight| flight.id != *id));
+    use_effect_with((*target, is_gone, node.clone()), |(.., menu)| take_focus(menu));
 
     let t = &lab.texts;
     let inside = match target {
         Target::Server(id) => match view.servers.iter().find(|s| s.id == *id) {
             Some(server) => {
-                html! { <>{ server_menu(t, server) }{ moves(&lab, view, *id) }{ new_client(t, server, props.free_client) }</> }
+                let moves = move_buttons(&lab, moves::of_server(view, *id, t));
+                html! { <>{ server_menu(t, server) }{ moves }{ new_client(t, server, props.free_client) }</> }
             }
             None => return html! {},
         },
         Target::Site(_) => html! {},
-        Target::Client(id) => client_menu(t, *id, props),
+        Target::Client(id) => client_menu(&lab, *id, props),
         Target::Link(a, b) => html! {
             <>
                 { link_menu(t, view, *a, *b) }
+                { messages_at(t, &[Place::Server(*a), Place::Server(*b)], props) }
                 if !t.is_real { { link_numbers(view, active_faults, *a, *b) } }
             </>
         },
@@ -106,15 +113,21 @@ fn take_focus(menu: &NodeRef) -> impl FnOnce() + use<> {
     move || focus(opener)
 }
 
-fn client_menu(t: &Texts, client: ClientId, Props { view, subject, home, .. }: &Props) -> Html {
+fn client_menu(lab: &Lab, client: ClientId, props: &Props) -> Html {
+    let Props { view, subject, home, movable_clients, .. } = props;
+    let t = &lab.texts;
     let known = view.clients.iter().find(|known| known.id == client);
     if known.is_some_and(|known| known.ended) {
         return html! { <p>{ t.t(Key::ClientEnded) }</p> };
     }
+
+    let movable = movable_clients.iter().find(|movable| movable.id == client);
     let is_simulated_zookeeper = !t.is_real && view.servers.iter().all(|server| server.protocol.is_none());
     html! {
         <>
             <WriteForm key={client.0} {client} subject={subject.clone()} home={*home} view={view.clone()}/>
+            { movable.map(|movable| move_buttons(lab, moves::of_client(view, *movable, t))) }
+            { messages_at(t, &[Place::Client(client)], props) }
             if let Some(known) = known {
                 if is_simulated_zookeeper { { client_faults(t, known) } }
                 <Button label={t.fill(Key::ClientKill, &[("id", &client)])} action={Action::Command(Command::KillClient { client })}/>
@@ -147,14 +160,16 @@ fn client_faults(t: &Texts, known: &ClientView) -> Html {
     faults.into_iter().map(button).collect()
 }
 
-/// What dragging a server does, for the keyboard.
-fn moves(Lab { texts: t, send }: &Lab, view: &WorldView, server: ServerId) -> Html {
-    let all: Vec<ServerId> = view.servers.iter().map(|server| server.id).collect();
-    let button = |island: Vec<ServerId>| {
-        let (label, commands) = match island.contains(&server) {
-            true => (t.t(Key::ServerIsolate), move_to(server, &[], &all)),
-            false => (t.fill(Key::GestureJoin, &[("servers", &t.servers(&island))]), move_to(server, &island, &all)),
-        };
+/// The messages that have all these ends. In the picture, the keyboard can't reach them, and a finger may miss.
+fn messages_at(t: &Texts, ends: &[Place], Props { messages, active_faults, .. }: &Props) -> Html {
+    let has_ends = |flight: &&Flight| ends.iter().all(|end| [flight.from, flight.to].contains(end));
+    let messages: Vec<Flight> = messages.iter().filter(has_ends).cloned().collect();
+    html! { if !t.is_real && !messages.is_empty() { { message_list(t, &messages, active_faults) } } }
+}
+
+/// What dragging does, for the keyboard.
+fn move_buttons(Lab { send, .. }: &Lab, offers: Vec<Offer>) -> Html {
+    let button = |Offer { label, commands }| {
         let send = send.clone();
         let onclick = move |_| {
             commands.iter().for_each(|command| send.emit(Action::Command(command.clone())));
@@ -162,7 +177,7 @@ fn moves(Lab { texts: t, send }: &Lab, view: &WorldView, server: ServerId) -> Ht
         };
         html! { <button type="button" class="btn move-server" {onclick}>{ label }</button> }
     };
-    islands::of(view).into_iter().filter(|island| *island != [server]).map(button).collect()
+    offers.into_iter().map(button).collect()
 }
 
 fn title(t: &Texts, Props { view, target, site, .. }: &Props) -> String {
@@ -181,6 +196,9 @@ fn server_menu(t: &Texts, s: &ServerView) -> Html {
     html! {
         <>
             <div class="menu-row">{ power(t, s.id, s.state, s.paused) }</div>
+            if s.state != DisplayState::Down && s.protocol.is_none() {
+                <Button label={t.t(Key::ServerShowZnodes)} action={Action::from(TreeAction::Server(s.id))}/>
+            }
             if s.state != DisplayState::Down || t.is_real {
                 <Button label={t.fill(Key::CommandSelect, &[("id", &s.id)])} action={Action::Show(Panel::Server)}/>
             } else {

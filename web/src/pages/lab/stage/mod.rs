@@ -8,6 +8,8 @@ mod write_form;
 
 use crate::widgets::context::{Lab, use_lab};
 use crate::widgets::picture::{Picture, with_messages};
+use gloo_events::{EventListener, EventListenerOptions};
+use std::cell::RefCell;
 use std::rc::Rc;
 use web_sys::Element;
 use yew::prelude::*;
@@ -15,10 +17,12 @@ use zebu_lab_model::drawing::point;
 use zebu_lab_model::geometry::Point;
 use zebu_lab_model::pictures::stage::Stage as Model;
 use zebu_lab_model::pictures::stage::gestures::Gesture;
+use zebu_lab_model::pictures::stage::gestures::moves::MovableClient;
 
 #[derive(Properties, PartialEq)]
 pub struct Props {
     pub stage: Rc<Model>,
+    pub clients: Vec<MovableClient>,
     /// As for a [`Picture`].
     pub glides: bool,
     /// The group that the painter fills.
@@ -26,21 +30,24 @@ pub struct Props {
 }
 
 #[component]
-pub fn Stage(Props { stage, glides, packets }: &Props) -> Html {
+pub fn Stage(Props { stage, clients, glides, packets }: &Props) -> Html {
     let Lab { texts, send } = use_lab();
     let (surface, redraw) = (use_node_ref(), use_force_update());
     let gesture = use_mut_ref(|| None::<Gesture>);
     let preview =
         gesture.borrow().as_ref().filter(|gesture| gesture.has_moved()).map(|gesture| gesture.preview(stage, &texts));
 
+    use_no_scrolling(&surface, gesture.clone());
+
     let on_pointer = {
+        let clients = clients.clone();
         let (stage, surface) = (stage.clone(), surface.clone());
         Callback::from(move |event: PointerEvent| {
             let Some(surface) = surface.cast::<Element>() else { return };
             let (before, at) = (gesture.take(), position(&event, &surface, stage.layout.size));
             let was_shown = before.as_ref().is_some_and(Gesture::has_moved);
             let after = match (event.type_().as_str(), before) {
-                ("pointerdown", _) if event.is_primary() && event.button() == 0 => Some(Gesture::begin(&stage, at)),
+                ("pointerdown", _) if event.is_primary() && event.button() == 0 => Gesture::begin(&stage, &clients, at),
                 ("pointermove", Some(mut gesture)) if event.buttons() != 0 => {
                     gesture.extend(at);
                     Some(gesture)
@@ -71,6 +78,23 @@ pub fn Stage(Props { stage, glides, packets }: &Props) -> Html {
             if let Some(drawing) = preview { <Picture {drawing}/> }
         </div>
     }
+}
+
+/// A finger scrolls the page, unless it makes a gesture. Yew's listeners for touches are passive, and can't prevent it.
+#[hook]
+fn use_no_scrolling(surface: &NodeRef, gesture: Rc<RefCell<Option<Gesture>>>) {
+    use_effect_with(surface.clone(), move |surface| {
+        let hold_page = move |event: &Event| {
+            if gesture.borrow().is_some() && event.cancelable() {
+                event.prevent_default();
+            }
+        };
+
+        let options = EventListenerOptions::enable_prevent_default();
+        let listener =
+            surface.get().map(|node| EventListener::new_with_options(&node, "touchmove", options, hold_page));
+        move || drop(listener)
+    });
 }
 
 /// Where the pointer is in a drawing of this size, which is centred and may be scaled down.

@@ -1,8 +1,12 @@
 use super::*;
+use crate::drawing::check::words;
+use crate::drawing::point;
 use crate::pictures::stage::layout::LayoutCache;
 use crate::pictures::stage::{self, Marks};
 use crate::state::State;
 use crate::texts::Lang;
+use crate::texts::protocols::PROTOCOLS;
+use zebu_core::sim::command::{ClientId, Command};
 
 fn stage(state: &State) -> Stage {
     Stage::new(&state.scene(), Marks { has_controls: true, ..Marks::default() }, &mut LayoutCache::default())
@@ -34,9 +38,22 @@ fn centre(state: &State, server: i64) -> Point {
     stage(state).layout.server(ServerId(server)).unwrap().middle()
 }
 
+fn with_client_at_server_1(settings: &str) -> State {
+    let mut state = State::at(&format!("#/?step=300&v=5&{settings}"));
+    state.reduce(Action::Resize(1280.0, 520.0));
+    state.reduce(Action::Command(Command::Connect { client: ClientId(0), server: ServerId(1) }));
+    step_until(&mut state, |state| state.view().clients[0].connected);
+    state
+}
+
+fn drag_client(state: &mut State, to: Point) -> Vec<Action> {
+    let from = stage(state).layout.clients[0].at;
+    swipe(state, from, to)
+}
+
 fn swipe(state: &mut State, from: Point, to: Point) -> Vec<Action> {
     let stage = stage(state);
-    let mut gesture = Gesture::begin(&stage, from);
+    let Some(mut gesture) = Gesture::begin(&stage, &state.movable_clients(), from) else { return Vec::new() };
     (1..=10).for_each(|step| gesture.extend(from.towards(to, f64::from(step) / 10.0)));
     let actions = gesture.actions(&stage);
     actions.iter().for_each(|action| _ = state.reduce(action.clone()));
@@ -51,7 +68,8 @@ fn one_stroke_makes_a_partition_and_a_short_one_cuts_one_link() {
     let cut = Command::Cut { from: ServerId(3), to: ServerId(4), both: true };
     assert_eq!(swipe(&mut state, middle.moved(0.0, 20.0), middle.moved(0.0, -20.0)), [Action::Command(cut)]);
 
-    assert_eq!(swipe(&mut state, point(520.0, 5.0), point(620.0, 515.0)).len(), 1);
+    let top = centre(&state, 5).towards(centre(&state, 1), 0.5);
+    assert_eq!(swipe(&mut state, top.towards(middle, -0.1), middle).len(), 1);
     assert_eq!(islands(&state), [vec![4, 5], vec![1, 2, 3]]);
 }
 
@@ -59,7 +77,7 @@ fn one_stroke_makes_a_partition_and_a_short_one_cuts_one_link() {
 fn servers_are_dragged_out_and_back() {
     let mut state = elected("servers=5");
     let mut drag = |server, to: Option<i64>| {
-        let (from, to) = (centre(&state, server), to.map_or(point(20.0, 400.0), |to| centre(&state, to)));
+        let (from, to) = (centre(&state, server), to.map_or(point(5.0, 5.0), |to| centre(&state, to)));
         swipe(&mut state, from, to);
         islands(&state)
     };
@@ -68,4 +86,60 @@ fn servers_are_dragged_out_and_back() {
     assert_eq!(drag(4, Some(1)), [vec![5], vec![1, 2, 3, 4]]);
     assert_eq!(drag(5, Some(1)), [[1, 2, 3, 4, 5]]);
     assert_eq!(state.view().links, []);
+}
+
+#[test]
+fn a_server_is_not_cut_off_anywhere_inside_the_ring() {
+    for count in 3..=9 {
+        let state = elected(&format!("servers={count}"));
+        let stage = stage(&state);
+        let [a, b, c] = [1, 2, 3].map(|server| centre(&state, server));
+
+        for share in [0.2, 0.4, 0.6, 0.8] {
+            let actions = Piece::Server(ServerId(1)).actions(&stage, a.towards(b, 0.5).towards(c, share));
+            assert!(matches!(actions[..], [Action::View(_)]), "{count} servers: {actions:?}");
+        }
+    }
+}
+
+#[test]
+fn in_each_protocol_a_client_is_dragged_onto_a_server_and_keeps_its_session() {
+    for (protocol, _) in PROTOCOLS {
+        let mut state = with_client_at_server_1(&format!("protocol={protocol}"));
+        let session = state.view().clients[0].session;
+
+        let target = centre(&state, 2);
+        assert_eq!(drag_client(&mut state, target).len(), 1, "{protocol}");
+        step_until(&mut state, |state| state.view().clients[0].connected);
+
+        let client = &state.view().clients[0];
+        assert_eq!((client.server, client.session), (Some(ServerId(2)), session), "{protocol}");
+    }
+}
+
+#[test]
+fn a_client_is_dragged_to_any_place_on_the_other_side() {
+    let mut state = with_client_at_server_1("servers=5");
+    state.reduce(Action::Partition("1,2 | 3,4,5".into()));
+
+    let own_side = centre(&state, 1).towards(centre(&state, 2), 0.5);
+    assert_eq!(drag_client(&mut state, own_side), []);
+
+    let other_side = centre(&state, 3).towards(centre(&state, 4), 0.45);
+    let before = stage(&state);
+    let mut gesture = Gesture::begin(&before, &state.movable_clients(), before.layout.clients[0].at).unwrap();
+    gesture.extend(other_side);
+    assert!(words(&gesture.preview(&before, &state.texts)).contains("Move to server 3"));
+
+    drag_client(&mut state, other_side);
+    assert_eq!(stage::home(&state.scene(), &state.view().clients[0]), Some(ServerId(3)));
+}
+
+#[test]
+fn dragging_a_client_that_cannot_move_cuts_no_link() {
+    let mut state = with_client_at_server_1("servers=5");
+    state.reduce(Action::Command(Command::PauseClient { client: ClientId(0) }));
+
+    let target = centre(&state, 3).towards(centre(&state, 5), 0.4);
+    assert_eq!(drag_client(&mut state, target), []);
 }
