@@ -22,6 +22,11 @@ impl Point {
         Point { x: self.x + (to.x - self.x) * share, y: self.y + (to.y - self.y) * share }
     }
 
+    /// The point that is `length` away from `self`, in the direction of `to`.
+    pub fn ahead(self, to: Point, length: f64) -> Point {
+        self.towards(to, length / self.distance(to).max(1.0))
+    }
+
     pub fn distance(self, other: Point) -> f64 {
         // Asked for every message in every frame: no stage is so large that the squares would not fit.
         let (x, y) = (self.x - other.x, self.y - other.y);
@@ -54,6 +59,20 @@ impl Area {
     pub fn around(at: Point, width: f64, height: f64) -> Area {
         let (w, h) = (width / 2.0, height / 2.0);
         Area { left: at.x - w, top: at.y - h, right: at.x + w, bottom: at.y + h }
+    }
+
+    /// Cuts a strip off its top, and returns that.
+    pub fn take_top(&mut self, height: f64) -> Area {
+        let strip = Area { bottom: self.top + height, ..*self };
+        self.top = strip.bottom;
+        strip
+    }
+
+    /// Cuts a strip off its bottom, and returns that.
+    pub fn take_bottom(&mut self, height: f64) -> Area {
+        let strip = Area { top: self.bottom - height, ..*self };
+        self.bottom = strip.top;
+        strip
     }
 
     pub fn meets(&self, other: &Area) -> bool {

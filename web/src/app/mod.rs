@@ -12,7 +12,6 @@ mod update;
 use crate::browser::address_bar::AddressBar;
 use crate::browser::film::{self, Film};
 use crate::browser::frame_loop::FrameLoop;
-use crate::browser::message_painter::Painter;
 use crate::browser::presenter::{PresenterTexts, PresenterWindow};
 use crate::browser::timers::Timers;
 use crate::browser::{self, Media, SizeWatch, appearance};
@@ -31,6 +30,7 @@ use crate::widgets::dialog::Help;
 use crate::widgets::header::{Header, Section};
 use crate::widgets::kept::kept;
 use crate::widgets::notice::notice;
+use crate::widgets::picture::SharedPlayhead;
 use crate::widgets::setup::Setup;
 use crate::widgets::{Button, Dispatch};
 use gloo_events::EventListener;
@@ -79,7 +79,7 @@ pub struct App {
     /// The solution of the puzzle on the stage is remembered already.
     has_solved: bool,
     stage: Rc<StageModel>,
-    painter: Painter,
+    playhead: SharedPlayhead,
     editing: Option<editor::Editing>,
     frames: FrameLoop,
     pace: FrameBudget,
@@ -147,7 +147,7 @@ impl Component for App {
             editing,
             timers: Timers::default(),
             requests: Requests::new(send.clone(), ctx.link().callback(Msg::Polled)),
-            painter: Painter::new(NodeRef::default()),
+            playhead: SharedPlayhead::default(),
             frames: FrameLoop::start(ctx.link().callback(Msg::Frame)),
             pace: FrameBudget::default(),
             drawing: None,
@@ -268,7 +268,7 @@ impl App {
         is_changed
     }
 
-    /// Makes the picture of the moment and tells the painter.
+    /// Makes the picture of the moment.
     fn picture(&mut self) {
         self.state.look();
         let stage = picture::stage(&self.state, &mut self.layout_cache);
@@ -279,7 +279,7 @@ impl App {
         if *self.stage != stage {
             self.stage = Rc::new(stage);
         }
-        self.update_messages(self.state.playback.jumped);
+        self.move_playhead();
     }
 
     /// The live region says what happened, but never faster than it can be spoken.

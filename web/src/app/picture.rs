@@ -16,18 +16,19 @@ use yew::prelude::*;
 use zebu_core::typed::view::Place;
 use zebu_lab_model::action::{Action, Target, View};
 use zebu_lab_model::drawing::{Drawing, point};
+use zebu_lab_model::follow::Thread;
 use zebu_lab_model::geometry::Point;
 use zebu_lab_model::live::knowledge;
-use zebu_lab_model::pictures::labelled::Labelled;
 use zebu_lab_model::pictures::legend::Legend as LegendModel;
 use zebu_lab_model::pictures::spacetime::{Diagram, TEXT};
 use zebu_lab_model::pictures::stage::layout::LayoutCache;
+use zebu_lab_model::pictures::stage::traffic::Playhead;
 use zebu_lab_model::pictures::stage::{Marks, Stage as StageModel, home, seat, subject};
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::Live;
 use zebu_lab_model::texts::captions;
 
-/// From this speed on, as a power of two, the text on messages can't be read, and nothing has time to glide.
+/// From this speed on, as a power of two, nothing has time to glide.
 const TOO_FAST: i8 = 3;
 
 /// The still part of the stage, as the viewer wants it to stand.
@@ -38,6 +39,8 @@ pub(super) fn stage(state: &State, layout_cache: &mut LayoutCache) -> StageModel
 
     let mut marks = Marks {
         has_controls: state.live().is_none_or(Live::has_controls),
+        can_follow: state.mode.can_follow(&state.playback),
+        is_real_time: state.live().is_some_and(Live::is_now),
         is_scripted: state.scenario().is_some() && state.timeline().driver().outcome().is_none()
             || state.playback.referee().is_some_and(|referee| referee.puzzle.is_some()),
         spoken: state.narrator().caption_entry().and_then(|entry| captions::subject(&entry.what)),
@@ -58,10 +61,10 @@ impl App {
         let s = &self.state;
         let glides = !s.playback.jumped && !self.is_too_fast() && !self.reduced.holds();
         match s.view_options.view {
-            View::Stage if !s.is_following() => html! {
-                <Stage stage={self.stage.clone()} clients={s.movable_clients()} {glides} packets={self.painter.root()}/>
+            View::Stage => html! {
+                <Stage stage={self.stage.clone()} clients={s.movable_clients()} {glides} playhead={self.playhead.clone()}/>
             },
-            View::Seat => with_messages(&self.stage, glides, self.painter.root()),
+            View::Seat => with_messages(&self.stage, glides, self.playhead.clone()),
             View::Tree => {
                 let read = s.znode_details().map(|answer| live::znode::view(&s.texts, &answer));
                 tree::view(s, glides, read, live::znode::problem(s))
@@ -82,17 +85,9 @@ impl App {
         self.state.player().is_playing() && self.state.player().speed() >= TOO_FAST
     }
 
-    /// Tells the painter what is under way.
-    pub(super) fn update_messages(&mut self, jumped: bool) {
-        self.painter.set_too_fast(self.is_too_fast());
-        let now = self.state.timeline().world().now();
-        let State { view_options, texts, .. } = &self.state;
-        let flights = self.state.playback.in_flight();
-        let messages = match view_options.view {
-            View::Seat => seat::messages(flights, self.state.view(), texts),
-            _ => Labelled::all(texts, flights, self.stage.shows_zxids),
-        };
-        self.painter.update(&messages, now, &self.stage, jumped);
+    /// Moves the messages of the moment that is drawn.
+    pub(super) fn move_playhead(&self) {
+        self.playhead.set(Playhead { now: self.state.player().head(), is_reduced: self.reduced.holds() });
     }
 
     /// The popover of a znode of the stage. The enlarged tree brings its own.
@@ -145,29 +140,34 @@ impl App {
 
     fn shown_drawing(&self) -> Drawing {
         match self.state.view_options.view {
-            View::Stage if !self.state.is_following() => self.stage.drawing.clone(),
+            View::Stage => self.stage.drawing.clone(),
             view => self.state.scene().draw(view),
         }
     }
 
-    /// A click on a message opens its menu, with either button. A click on nothing closes the menu.
+    /// A click on a message follows it. Another click, or the right button, opens its menu. A click on nothing closes it.
     pub(super) fn on_message(&self, is_right_click: bool) -> Callback<MouseEvent> {
-        let (send, is_simulated) = (self.send.clone(), self.state.live().is_none());
-        let is_open = self.state.menu.is_some() || self.state.view_options.tree.opened.is_some();
+        let s = &self.state;
+        let send = self.send.clone();
+        let is_simulated = s.live().is_none();
+        let is_open = s.menu.is_some() || s.view_options.tree.opened.is_some();
+        let followed = s.scene().focus.shown.and_then(|(followed, _)| Some(followed.reaction.message()?.id));
+
         Callback::from(move |event: MouseEvent| {
             let around = |selector| event.target_dyn_into::<Element>()?.closest(selector).ok()?;
-            let message =
-                around("[data-message]").and_then(|message| message.get_attribute("data-message")?.parse().ok());
+            let message = around(".packet").and_then(|message| message.get_attribute("data-key")?.parse().ok());
             let is_on_nothing =
                 || around(".drawing, .stage-surface, .health").is_some() && around(".health .server").is_none();
-            match message.filter(|_| is_simulated) {
-                Some(id) => {
+
+            match message {
+                Some(id) if !is_right_click && followed != message => send.emit(Action::Follow(Thread::Message(id))),
+                Some(id) if is_simulated => {
                     event.prevent_default();
                     send.emit(Action::Pause);
                     send.emit(Action::Menu(Some(Target::Message(id))));
                 }
                 None if is_open && !is_right_click && is_on_nothing() => send.emit(Action::Menu(None)),
-                None => {}
+                Some(_) | None => {}
             }
         })
     }

@@ -9,7 +9,6 @@ use zebu_lab_model::action::{Action, TimeAction};
 use zebu_lab_model::frames::budget::FrameRate;
 use zebu_lab_model::frames::schedule::Part;
 use zebu_lab_model::lessons::progress::ANSWERS;
-use zebu_lab_model::pictures::packets::Motion;
 use zebu_lab_model::state::State;
 use zebu_lab_model::texts::Key;
 
@@ -49,14 +48,8 @@ impl App {
                 self.parts.all()
             }
             self.picture();
-        } else if changed && !far {
-            self.update_messages(false);
-        }
-
-        // On the way to a moment far away nothing glides.
-        if draw || !far {
-            let motion = if self.reduced.holds() { Motion::Reduced } else { Motion::Full };
-            self.painter.frame(self.state.player().head(), dt, motion);
+        } else if !far {
+            self.move_playhead();
         }
         draw
     }

@@ -8,7 +8,7 @@ pub mod film;
 pub mod frame_loop;
 pub mod handover;
 pub mod live;
-pub mod message_painter;
+
 pub mod picture;
 pub mod presenter;
 pub mod progress;

@@ -1,11 +1,11 @@
 //! The page that compares six protocols: six stages, one clock, one set of controls, and a table of results.
 
 use crate::browser::frame_loop::FrameLoop;
-use crate::browser::message_painter::Painter;
 use crate::browser::{self, SizeWatch, appearance};
 use crate::widgets::context::Lab;
 use crate::widgets::dialog::Help;
 use crate::widgets::header::{HeaderWithDialogs, Section};
+use crate::widgets::picture::SharedPlayhead;
 use crate::widgets::picture::with_messages;
 use crate::widgets::playback::Controls;
 use crate::widgets::{Dispatch, classroom_overlays};
@@ -16,12 +16,12 @@ use web_sys::{HtmlInputElement, HtmlSelectElement};
 use yew::prelude::*;
 use zebu_core::id::ServerId;
 use zebu_core::time::Instant;
+use zebu_lab_model::action::Parts;
 use zebu_lab_model::action::view_options::{ViewAction, ViewOptions};
 use zebu_lab_model::action::{Action, Dialog, Highlight};
 use zebu_lab_model::compare::{Comparison, Pane, RunStatus};
-use zebu_lab_model::pictures::labelled::Labelled;
-use zebu_lab_model::pictures::packets::Motion;
 use zebu_lab_model::pictures::stage::layout::LayoutCache;
+use zebu_lab_model::pictures::stage::traffic::Playhead;
 use zebu_lab_model::pictures::stage::{Marks, Stage as StageModel};
 use zebu_lab_model::pictures::{CLASS_TYPE, SMALL_TYPE, Scene};
 use zebu_lab_model::route::Route;
@@ -60,7 +60,7 @@ pub struct ComparePage {
     side: Comparison,
     stages: Vec<StageModel>,
     layouts: Vec<LayoutCache>,
-    painters: Vec<Painter>,
+    playhead: SharedPlayhead,
     standings: Vec<RunStatus>,
     frames: FrameLoop,
     is_classroom: bool,
@@ -83,7 +83,7 @@ impl Component for ComparePage {
     fn create(ctx: &Context<ComparePage>) -> ComparePage {
         let side = Comparison::new();
         let layouts = side.panes().iter().map(|_| LayoutCache::default()).collect();
-        let painters = side.panes().iter().map(|_| Painter::new(NodeRef::default())).collect();
+
         let lang = Lang::from_tag(&browser::language());
         let blocking = side.panes().iter().position(|pane| pane.name == "crash-2pc").unwrap_or(1);
         let mut page = ComparePage {
@@ -94,7 +94,7 @@ impl Component for ComparePage {
             side,
             stages: Vec::new(),
             layouts,
-            painters,
+            playhead: SharedPlayhead::default(),
             frames: FrameLoop::start(ctx.link().callback(Msg::Frame)),
             is_classroom: false,
             chosen: [0, blocking],
@@ -106,7 +106,7 @@ impl Component for ComparePage {
             send: ctx.link().callback(Msg::Do),
             _listeners: [browser::on_key(ctx.link().callback(Msg::Do)), browser::follow_pointer("laser")],
         };
-        page.picture(true);
+        page.picture();
         appearance::begin(lang, &page.texts.t(Key::CompareTitle));
         page
     }
@@ -118,45 +118,42 @@ impl Component for ComparePage {
                 let played = self.side.is_playing();
                 let changed = self.side.frame(dt);
                 if changed {
-                    self.picture(false);
+                    self.picture();
                 }
-                let reduced = browser::media("(prefers-reduced-motion: reduce)");
-                let motion = if reduced { Motion::Reduced } else { Motion::Full };
-                for painter in &mut self.painters {
-                    painter.frame(self.side.now(), dt, motion);
-                }
+                let is_reduced = browser::media("(prefers-reduced-motion: reduce)");
+                self.playhead.set(Playhead { now: self.side.now(), is_reduced });
                 return changed || played != self.side.is_playing();
             }
             Msg::Do(Action::Language(lang)) => {
                 self.texts = Texts::load(lang);
                 self.pane_texts = pane_texts(&self.side, lang);
-                self.picture(true);
+                self.picture();
                 appearance::choose_language(lang, &self.texts.t(Key::CompareTitle));
             }
             Msg::Do(Action::Classroom) => {
                 self.is_classroom = !self.is_classroom;
-                self.picture(true);
+                self.picture();
             }
             Msg::Do(Action::Faster(by)) => self.side.faster(by),
             Msg::Do(Action::Toggle | Action::Play | Action::Pause) => {
                 self.side.toggle();
                 self.shows_results = false;
-                self.picture(true);
+                self.picture();
             }
             Msg::Do(action) => return self.control(&action),
             Msg::Results => self.shows_results = !self.shows_results,
             Msg::Resized(room) if room == self.room => return false,
             Msg::Resized(room) => {
                 self.room = room;
-                self.picture(true);
+                self.picture();
             }
             Msg::Place(place) => {
                 self.side.seek_place(place);
-                self.picture(true);
+                self.picture();
             }
             Msg::End => {
                 self.side.run_to_end();
-                self.picture(true);
+                self.picture();
             }
             Msg::Alone(name) => {
                 browser::go(&Route::lesson(name, None));
@@ -212,7 +209,7 @@ fn stage(pane: &Pane, texts: &Texts, size: (f64, f64), cache: &mut LayoutCache) 
         recent: &[],
         before: None,
         highlight: &Highlight::default(),
-        options: &ViewOptions::default(),
+        options: &ViewOptions { parts: Parts::NONE, ..ViewOptions::default() },
         is_asking: false,
         shows_replicas: false,
         focus: Default::default(),
@@ -244,7 +241,7 @@ impl ComparePage {
             Action::View(ViewAction::Laser) => self.options.choose(ViewAction::Laser),
             _ => return false,
         }
-        self.picture(true);
+        self.picture();
         true
     }
 
@@ -283,25 +280,16 @@ impl ComparePage {
         Some(captions::caption(t, &entry.what, need)?.text)
     }
 
-    fn picture(&mut self, jumped: bool) {
+    fn picture(&mut self) {
         self.standings = self.side.panes().iter().map(Pane::status).collect();
         let size = self.stage_size();
         let panes = self.side.panes().iter().zip(&self.pane_texts).zip(&mut self.layouts);
         self.stages = panes.map(|((pane, texts), cache)| stage(pane, texts, size, cache)).collect();
-        for ((pane, stage), painter) in self.side.panes().iter().zip(&self.stages).zip(&mut self.painters) {
-            let world = pane.timeline().world();
-            painter.update(
-                &Labelled::all(&self.texts, &world.flights(), stage.shows_zxids),
-                world.now(),
-                stage,
-                jumped,
-            );
-        }
     }
 
     fn pane(&self, ctx: &Context<ComparePage>, index: usize, pane: &Pane) -> Html {
         let t = &self.texts;
-        let (Some(stage), Some(painter)) = (self.stages.get(index), self.painters.get(index)) else {
+        let Some(stage) = self.stages.get(index) else {
             return html! {};
         };
         let name = pane.name;
@@ -317,7 +305,7 @@ impl ComparePage {
                     <button type="button" class="btn ghost tiny" onclick={alone}>{ t.t(Key::CompareAlone) }</button>
                 </div>
                 <div class="side-stage" ref={self.stage_boxes.get(index).cloned().unwrap_or_default()}>
-                    { Lab { texts: t.clone(), send: open }.around(with_messages(stage, false, painter.root())) }
+                    { Lab { texts: t.clone(), send: open }.around(with_messages(stage, false, self.playhead.clone())) }
                 </div>
                 <p class="side-words">{ self.caption(index, pane) }</p>
             </section>

@@ -2,11 +2,14 @@
 
 use crate::browser::frame_loop::FrameLoop;
 use crate::widgets::context::{Lab, use_lab};
+use std::cell::Cell;
 use std::rc::Rc;
 use yew::prelude::*;
+use zebu_lab_model::drawing::overlap;
 use zebu_lab_model::drawing::{Anchor, Drawing, Group, Shape, ShapeKind, glide};
 use zebu_lab_model::geometry::Point;
 use zebu_lab_model::pictures::stage::Stage;
+use zebu_lab_model::pictures::stage::traffic::{Playhead, Traffic};
 
 #[derive(Properties, PartialEq)]
 pub struct Props {
@@ -14,15 +17,55 @@ pub struct Props {
     /// Whether it moves to this drawing. After a jump in time, and with reduced motion, it changes at once.
     #[prop_or_default]
     pub glides: bool,
-    /// SVG elements on top of the drawing.
+    /// The messages on top of the drawing.
     #[prop_or_default]
-    pub children: Html,
+    pub traffic: Option<(Rc<Traffic>, SharedPlayhead)>,
+}
+
+/// The page sets it in every frame. So messages move although the page isn't rendered.
+pub type SharedPlayhead = Rc<Cell<Playhead>>;
+
+impl Props {
+    fn playhead(&self) -> Option<Playhead> {
+        self.traffic.as_ref().filter(|(traffic, _)| !traffic.is_empty()).map(|(_, playhead)| playhead.get())
+    }
+
+    fn target(&self) -> Rc<Group> {
+        match &self.traffic {
+            Some((traffic, playhead)) => traffic.over(&self.drawing.root, playhead.get()),
+            None => self.drawing.root.clone(),
+        }
+    }
 }
 
 pub struct Picture {
     shown: Rc<Group>,
-    /// Runs only while something moves.
+    /// What it moves towards, and the instant of that.
+    target: Rc<Group>,
+    playhead: Option<Playhead>,
+    /// Runs only while something can move.
     frames: Option<FrameLoop>,
+}
+
+impl Picture {
+    fn is_gliding(&self) -> bool {
+        !Rc::ptr_eq(&self.shown, &self.target)
+    }
+
+    fn aim(&mut self, props: &Props) {
+        self.target = props.target();
+        self.playhead = props.playhead();
+    }
+
+    fn advance(&mut self, ctx: &Context<Picture>, glides: bool, seconds: f64) {
+        self.shown = if glides { glide::advance(&self.shown, &self.target, seconds) } else { self.target.clone() };
+
+        if self.is_gliding() || self.playhead.is_some() {
+            self.frames.get_or_insert_with(|| FrameLoop::start(ctx.link().callback(|at| at)));
+        } else {
+            self.frames = None;
+        }
+    }
 }
 
 impl Component for Picture {
@@ -31,37 +74,40 @@ impl Component for Picture {
     type Properties = Props;
 
     fn create(ctx: &Context<Picture>) -> Picture {
-        Picture { shown: ctx.props().drawing.root.clone(), frames: None }
+        let target = ctx.props().target();
+        let mut picture = Picture { shown: target.clone(), target, playhead: ctx.props().playhead(), frames: None };
+        picture.advance(ctx, false, 0.0);
+        picture
     }
 
     fn changed(&mut self, ctx: &Context<Picture>, before: &Props) -> bool {
         let Props { drawing, glides, .. } = ctx.props();
-        if !glides || drawing.size != before.drawing.size || drawing.root.key != self.shown.key {
-            (self.shown, self.frames) = (drawing.root.clone(), None);
-        } else if *drawing != before.drawing {
-            self.shown = glide::advance(&self.shown, &drawing.root, 0.0);
-            self.frames.get_or_insert_with(|| FrameLoop::start(ctx.link().callback(|at| at)));
-        }
+        let is_same_picture = drawing.size == before.drawing.size && drawing.root.key == self.shown.key;
+
+        self.aim(ctx.props());
+        self.advance(ctx, *glides && is_same_picture, 0.0);
         true
     }
 
     fn update(&mut self, ctx: &Context<Picture>, at: f64) -> bool {
         let Some(frames) = &mut self.frames else { return false };
-        let target = &ctx.props().drawing.root;
-        self.shown = glide::advance(&self.shown, target, frames.next(at));
-        if Rc::ptr_eq(&self.shown, target) {
-            self.frames = None;
+        let seconds = frames.next(at);
+        if self.playhead != ctx.props().playhead() {
+            self.aim(ctx.props());
         }
-        true
+
+        let moves = self.is_gliding();
+        self.advance(ctx, ctx.props().glides, seconds);
+        moves
     }
 
     fn view(&self, ctx: &Context<Picture>) -> Html {
-        let ((width, height), root) = (ctx.props().drawing.size, &self.shown);
+        let (width, height) = ctx.props().drawing.size;
+        let root = &overlap::resolve(&self.shown);
         html! {
             <svg class={format!("drawing {}", root.class)} viewBox={format!("0 0 {width:.0} {height:.0}")} role="group"
-                aria-label={root.label.clone()} data-view={root.key.clone()} data-moving={self.frames.as_ref().map(|_| "true")}>
+                aria-label={root.label.clone()} data-view={root.key.clone()} data-moving={self.is_gliding().then_some("true")}>
                 { contents(root) }
-                { ctx.props().children.clone() }
             </svg>
         }
     }
@@ -179,6 +225,6 @@ fn coordinates(points: &[Point]) -> String {
 }
 
 /// A stage without gestures.
-pub fn with_messages(stage: &Stage, glides: bool, packets: NodeRef) -> Html {
-    html! { <Picture drawing={stage.drawing.clone()} {glides}><g class="packets" aria-hidden="true" ref={packets}></g></Picture> }
+pub fn with_messages(stage: &Stage, glides: bool, playhead: SharedPlayhead) -> Html {
+    html! { <Picture drawing={stage.drawing.clone()} {glides} traffic={(stage.traffic.clone(), playhead)}/> }
 }

@@ -1,6 +1,6 @@
 //! For tests: whether the texts of a drawing can be read.
 
-use crate::drawing::{Anchor, Drawing, Group, ShapeKind, text};
+use crate::drawing::{Drawing, Group, ShapeKind};
 use crate::geometry::{Area, Point};
 
 /// A text as it stands in the picture.
@@ -24,15 +24,9 @@ pub fn words(drawing: &Drawing) -> String {
 fn collect(group: &Group, parent: Point, found: &mut Vec<PlacedText>) {
     let origin = parent.moved(group.at.x, group.at.y);
     for shape in &group.shapes {
-        let ShapeKind::Text { at, size, anchor, text } = &shape.kind else { continue };
-        let width = text::width(text, *size);
-        let shift = match anchor {
-            Anchor::Start => width / 2.0,
-            Anchor::Middle => 0.0,
-            Anchor::End => -width / 2.0,
-        };
-        let area = Area::around(origin.moved(at.x + shift, at.y), width - 1.0, size * 0.95);
-        found.extend((!text.is_empty()).then(|| PlacedText { text: text.clone(), area, size: *size }));
+        let ShapeKind::Text { size, text, .. } = &shape.kind else { continue };
+        let area = super::overlap::area_of(&shape.kind, origin);
+        found.extend(area.map(|area| PlacedText { text: text.clone(), area, size: *size }));
     }
 
     for (index, inner) in group.groups.iter().enumerate() {

@@ -13,21 +13,45 @@ const FADE: f64 = 0.25;
 /// Pixels. What is closer to its place than this has arrived.
 const CLOSE: f64 = 0.6;
 
+/// Seconds that a journey takes.
+const TRAVEL: f64 = 0.7;
+
+/// The way of a group from one part of a picture to another. A group without opacity is seen only on this way.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Journey {
+    start: Point,
+    /// The share of its time that has passed. In a still picture it is 1.
+    progress: f64,
+}
+
+impl From<Point> for Journey {
+    fn from(start: Point) -> Journey {
+        Journey { start, progress: 1.0 }
+    }
+}
+
+/// The share of a way after a share of its time, for a movement that starts and ends slowly.
+pub fn eased(share: f64) -> f64 {
+    share * share * (3.0 - 2.0 * share)
+}
+
 /// What to show `seconds` later. The result is `target` itself once everything has arrived.
 pub fn advance(shown: &Rc<Group>, target: &Rc<Group>, seconds: f64) -> Rc<Group> {
-    Advance { share: seconds / (seconds + INERTIA), fade: seconds / FADE }.group(shown, target)
+    Advance { share: seconds / (seconds + INERTIA), fade: seconds / FADE, travel: seconds / TRAVEL }
+        .group(shown, target)
 }
 
 /// The class of a group that comes and goes at once, because another text takes its place.
 pub const AT_ONCE: &str = "at-once";
 
 fn fades(group: &Group) -> bool {
-    !group.class.split(' ').any(|class| class == AT_ONCE)
+    !group.has_class(AT_ONCE)
 }
 
 struct Advance {
     share: f64,
     fade: f64,
+    travel: f64,
 }
 
 impl Advance {
@@ -38,7 +62,10 @@ impl Advance {
 
         let mut next = Group::clone(target);
         next.at = self.point(shown.at, target.at);
-        next.opacity = (shown.opacity + self.fade).min(1.0);
+        next.opacity = (shown.opacity + self.fade).min(target.opacity);
+        if let Some(journey) = shown.journey.filter(|journey| journey.progress < 1.0) {
+            self.travel(journey, target, &mut next);
+        }
         if shown.shapes.len() == next.shapes.len() {
             shown.shapes.iter().zip(&mut next.shapes).for_each(|(from, to)| self.shape(from, to));
         }
@@ -46,8 +73,7 @@ impl Advance {
         for group in &mut next.groups {
             *group = match shown.groups.iter().find(|before| before.key == group.key) {
                 Some(before) => self.group(before, group),
-                None if !fades(group) => group.clone(),
-                None => Rc::new(Group { opacity: self.fade.min(1.0), ..Group::clone(group) }),
+                None => self.appearing(group),
             };
         }
         for (index, gone) in shown.groups.iter().enumerate() {
@@ -57,6 +83,23 @@ impl Advance {
             }
         }
         Rc::new(next)
+    }
+
+    fn appearing(&self, target: &Rc<Group>) -> Rc<Group> {
+        let mut first = Group::clone(target);
+        match target.journey {
+            Some(journey) => self.travel(Journey { progress: 0.0, ..journey }, target, &mut first),
+            None if fades(target) => first.opacity = self.fade.min(target.opacity),
+            None => {}
+        }
+        Rc::new(first)
+    }
+
+    fn travel(&self, journey: Journey, target: &Group, next: &mut Group) {
+        let progress = (journey.progress + self.travel).min(1.0);
+        next.journey = Some(Journey { progress, ..journey });
+        next.at = journey.start.towards(target.at, eased(progress));
+        next.opacity = target.opacity.max(1.0 - progress * progress);
     }
 
     fn shape(&self, from: &Shape, to: &mut Shape) {
@@ -95,6 +138,22 @@ mod tests {
         let mut root = Group::new("root", "");
         groups.iter().for_each(|(key, x)| root.add(Group::new(key, "").at(point(*x, 0.0))));
         Rc::new(root)
+    }
+
+    #[test]
+    fn a_token_travels_from_its_source_without_a_jump() {
+        let mut root = Group::new("root", "");
+        root.add(Group::new("token", "").at(point(700.0, 0.0)).coming_from(Some(point(100.0, 0.0))));
+        let target = Rc::new(root);
+
+        let mut shown = advance(&picture(&[]), &target, 0.0);
+        assert_eq!((shown.groups[0].at.x, shown.groups[0].opacity), (100.0, 1.0));
+        for _ in 0..60 {
+            let next = advance(&shown, &target, 1.0 / 60.0);
+            assert!((0.0..25.0).contains(&(next.groups[0].at.x - shown.groups[0].at.x)));
+            shown = next;
+        }
+        assert!(Rc::ptr_eq(&shown, &target));
     }
 
     #[test]

@@ -4,6 +4,7 @@
 #[cfg(test)]
 pub(crate) mod check;
 pub mod glide;
+pub mod overlap;
 pub mod parts;
 pub mod text;
 
@@ -28,6 +29,8 @@ pub struct Group {
     pub at: Point,
     /// Below 1 while it fades in or out.
     pub opacity: f64,
+    /// The way that it takes when it appears, instead of fading in.
+    pub journey: Option<glide::Journey>,
     /// What it is, for screen readers and as a tooltip.
     pub label: Option<String>,
     /// What a click, a tap or the Enter key does.
@@ -99,6 +102,7 @@ impl Group {
             class: class.into(),
             at: Point::default(),
             opacity: 1.0,
+            journey: None,
             label: None,
             action: None,
             shapes,
@@ -109,6 +113,16 @@ impl Group {
     pub fn at(mut self, at: Point) -> Group {
         self.at = at;
         self
+    }
+
+    /// Lets it travel from a point of its parent when it appears.
+    pub fn coming_from(mut self, start: Option<Point>) -> Group {
+        self.journey = start.map(glide::Journey::from);
+        self
+    }
+
+    pub fn has_class(&self, wanted: &str) -> bool {
+        self.class.split(' ').any(|class| class == wanted)
     }
 
     pub fn class(mut self, class: &str) -> Group {

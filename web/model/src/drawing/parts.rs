@@ -55,7 +55,7 @@ pub fn meter(key: &str, names: &[String], need: usize, slots: usize, size: f64) 
         meter.circle("quorum-slot", at, size * 0.66);
 
         let Some(name) = names.get(slot) else { continue };
-        let mut answer = Group::new(slot, "quorum-answer").at(at);
+        let mut answer = Group::new(slot, "quorum-answer").class(super::glide::AT_ONCE).at(at);
         answer.circle("", Point::default(), size * 0.7);
         if text::width(name, size) <= size * 1.4 {
             answer.text("", Point::default(), size, Anchor::Middle, name);

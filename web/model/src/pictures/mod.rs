@@ -4,10 +4,9 @@
 pub mod bands;
 pub mod colours;
 mod diagrams;
-mod follow;
-pub mod labelled;
+
 pub mod legend;
-pub mod packets;
+
 pub mod quorum_rule;
 #[cfg(test)]
 pub(crate) mod sample;
@@ -109,7 +108,6 @@ impl Scene<'_> {
     fn draw_all(&self, view: View) -> Drawing {
         let root = match view {
             View::Tree => tree::draw(self),
-            View::Stage if self.options.follows => follow::draw(self),
 
             // The last three scroll, and have their own components.
             View::Stage | View::SpaceTime | View::Health | View::Applications | View::Incidents => {

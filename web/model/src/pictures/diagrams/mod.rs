@@ -2,7 +2,7 @@
 //! through `roster`, so that they look and work alike.
 
 pub(super) mod disk;
-mod events;
+pub(super) mod events;
 pub(super) mod logs;
 pub(super) mod majorities;
 pub(super) mod participants;

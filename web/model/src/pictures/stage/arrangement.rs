@@ -1,4 +1,4 @@
-//! Where the cards of one island stand.
+//! Where the footprints of one island stand.
 
 use crate::drawing::point;
 use crate::geometry::{Area, Point};
@@ -7,38 +7,38 @@ use std::f64::consts::TAU;
 /// The steps in which a ring is measured.
 const STEPS: usize = 240;
 
-/// The room for the centres of some cards, and the size of one.
+/// The room for the centres of some footprints, and the size of one.
 #[derive(Clone, Copy)]
 pub(in crate::pictures) struct Room {
     pub centres: Area,
-    pub card: (f64, f64),
+    pub footprint: (f64, f64),
 }
 
 impl Room {
-    /// The smallest distance between two cards. It is negative if they overlap or have no room.
+    /// The smallest distance between two footprints. It is negative if they overlap or have no room.
     pub fn gap(&self, places: &[Point]) -> f64 {
         let missing = self.centres.width().min(self.centres.height());
         let mut gap = if missing < 0.0 { missing } else { f64::MAX };
         for (index, a) in places.iter().enumerate() {
             for b in &places[..index] {
-                gap = gap.min(((a.x - b.x).abs() - self.card.0).max((a.y - b.y).abs() - self.card.1));
+                gap = gap.min(((a.x - b.x).abs() - self.footprint.0).max((a.y - b.y).abs() - self.footprint.1));
             }
         }
         gap
     }
 
-    /// Clockwise from the top, so that no link runs behind a card. Two cards stand where they have more room.
+    /// Clockwise from the top, so that no link runs behind a footprint. Two footprints stand where they have more room.
     pub fn ring(&self, count: usize) -> Vec<Point> {
         match count {
             0..=2 => self.grid(count).into_iter().rev().collect(),
-            3 if self.centres.width() < self.card.0 * 1.35 => {
+            3 if self.centres.width() < self.footprint.0 * 1.35 => {
                 self.stretched(&[point(0.0, 0.0), point(1.0, 1.0), point(0.0, 2.0)])
             }
             3 => self.stretched(&[point(1.0, 0.0), point(2.0, 1.0), point(0.0, 1.0)]),
             4 => self.stretched(&[point(0.0, 0.0), point(1.0, 0.0), point(1.0, 1.0), point(0.0, 1.0)]),
             5 => {
-                // A narrow picture needs room for a finger between the lower two, and for the logs of the upper three.
-                let (foot, arm) = if self.centres.width() < self.card.0 * 3.0 { (0.75, 0.45) } else { (0.52, 0.36) };
+                // A narrow picture needs room for a finger between the lower two.
+                let (foot, arm) = if self.centres.width() < self.footprint.0 * 2.0 { (0.7, 0.35) } else { (0.6, 0.33) };
                 self.stretched(
                     &[(0.0, 0.0), (1.0, arm), (foot, 1.0), (-foot, 1.0), (-1.0, arm)].map(|(x, y)| point(x, y)),
                 )
@@ -55,7 +55,7 @@ impl Room {
         }))
     }
 
-    /// Several ways to place the cards, the tidiest first.
+    /// Several ways to place the footprints, the tidiest first.
     pub fn patterns(&self, count: usize) -> Vec<Vec<Point>> {
         let (all, middle) = (self.centres, self.centres.middle());
         let zigzag: Vec<Point> = (0..count).map(|index| point((index % 2) as f64, index as f64)).collect();
@@ -87,7 +87,7 @@ impl Room {
         self.stretched(&places)
     }
 
-    /// Two or three datacentres. The cards of one are staggered, so that the links between them can be seen.
+    /// Two or three datacentres. The footprints of one are staggered, so that the links between them can be seen.
     pub fn datacentres(&self, count: usize) -> Vec<Point> {
         let each = count.div_ceil(if count > 5 { 3 } else { 2 });
         let places = (0..count).map(|index| {
@@ -97,11 +97,12 @@ impl Room {
         self.stretched(&places.collect::<Vec<_>>())
     }
 
-    /// Places along an ellipse with equal gaps between the cards, turned by a share of one such step.
+    /// Places along an ellipse with equal gaps between the footprints, turned by a share of one such step.
     fn ellipse(&self, count: usize, turn: f64) -> Vec<Point> {
         let outline = (0..=STEPS).map(|step| (step as f64 / STEPS as f64 * TAU).sin_cos());
         let outline: Vec<Point> = outline.map(|(sin, cos)| point(sin, -cos)).collect();
-        let (across, down) = (self.centres.width() / self.card.0, self.centres.height() / (self.card.1 * 1.2));
+        let (across, down) =
+            (self.centres.width() / self.footprint.0, self.centres.height() / (self.footprint.1 * 1.2));
         let mut whole = 0.0;
         let lengths = outline.windows(2).map(|pair| {
             whole += ((pair[0].x - pair[1].x) * across).abs().max(((pair[0].y - pair[1].y) * down).abs());

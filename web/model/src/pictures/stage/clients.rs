@@ -1,6 +1,7 @@
 //! The clients, each beside its server, with its last request and what became of it.
 
-use super::layout::{ClientPlace, Seat};
+use super::client_places::ClientPlace;
+use super::layout::Seat;
 use super::{Canvas, home};
 use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
@@ -145,25 +146,28 @@ impl Canvas<'_> {
         group
     }
 
-    /// Up to three lines below or above the disc. A tap on them is a tap on the client.
+    /// Up to three lines beside the disc. A tap on them is a tap on the client.
     fn words(&mut self, group: &mut Group, place: &ClientPlace, request: &str, result: &str, class: &'static str) {
-        group.circle("touch-area", Point::default(), self.size * if place.has_words { 1.7 } else { 1.15 });
-        if !place.has_words {
-            return;
-        }
+        group.circle("touch-area", Point::default(), self.size * if place.words.is_some() { 1.7 } else { 1.15 });
+        let Some(room) = place.words else { return };
 
-        let (size, room) = (self.small_type(), place.area.width());
-        let result = text::wrap(result, size, room, 2);
-        let request = text::wrap(request, size, room, 3 - result.len());
+        let size = self.small_type();
+        let result = text::wrap(result, size, room.width(), 2);
+        let request = text::wrap(request, size, room.width(), 3 - result.len());
         let lines = request.iter().map(|line| (line, "")).chain(result.iter().map(|line| (line, class)));
-        let (near, pitch) = (self.size * 1.75, size * 1.17);
-        let is_above = place.at.y > place.area.middle().y;
-        let first = if is_above { pitch - near - pitch * (request.len() + result.len()) as f64 } else { near };
+        let pitch = size * 1.12;
+        let height = pitch * (request.len() + result.len()) as f64;
+
         for (index, (line, class)) in lines.enumerate() {
-            let (at, width) = (point(0.0, first + pitch * index as f64), text::width(line, size));
-            group.rect("touch-area", Area::around(at, width, size * 1.2), 0.0);
+            let width = text::width(line, size);
+            let block =
+                Area::around(room.middle(), room.width() - width, (room.height() - height).max(0.0)).nearest(place.at);
+            let middle = block.moved(0.0, pitch * (index as f64 + 0.5) - height / 2.0);
+            self.taken.area(Area::around(middle, width, pitch));
+
+            let at = middle.moved(-place.at.x, -place.at.y);
+            group.rect("touch-area", Area::around(at, width, pitch), 0.0);
             group.text(class, at, size, Anchor::Middle, line);
-            self.taken.area(Area::around(place.at.moved(0.0, at.y), width, size * 1.2));
         }
     }
 
@@ -177,7 +181,8 @@ impl Canvas<'_> {
     }
 
     fn count_hidden(&mut self, layer: &mut Group, hidden: usize) {
-        let (size, (width, height)) = (self.small_type(), self.layout.size);
+        let size = self.small_type();
+        let Area { right: width, bottom: height, .. } = self.layout.area;
         let words = self.scene.texts.fill(Key::RequestMoreClients, &[("n", &hidden)]);
         let length = text::width(&words, size);
         let rows = (3..(height / size * 2.0) as u32).map(|row| height - f64::from(row) * size / 2.0);
@@ -187,11 +192,6 @@ impl Canvas<'_> {
             layer.text("soft-text outlined-text", area.middle(), size, Anchor::Middle, &words);
         }
     }
-}
-
-/// A client's last request, and what became of it with its style class.
-pub(in crate::pictures) fn request_and_result(t: &Texts, client: &ClientView) -> (String, (String, &'static str)) {
-    (request(t, client), result(t, client))
 }
 
 fn request(t: &Texts, client: &ClientView) -> String {
@@ -236,8 +236,7 @@ fn answer(t: &Texts, entry: &TranscriptEntry) -> String {
     use Operation::{Create, Delete, Multi, Reconfig, Set, Sync};
 
     match entry {
-        TranscriptEntry::WatchEvent(_) if t.is_real => t.t(Key::RequestNotified),
-        TranscriptEntry::WatchEvent(_) => String::new(),
+        TranscriptEntry::WatchEvent(_) => t.t(Key::RequestNotified),
         TranscriptEntry::Request(_, None) => t.t(Key::RequestWaiting),
         TranscriptEntry::Request(request, Some(response)) => match (request.operation(), &**response) {
             // Paxos may have chosen the value of another client.

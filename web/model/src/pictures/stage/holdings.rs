@@ -1,12 +1,10 @@
-//! What a server holds: the value that the story is about, and the end of its log.
+//! What a server holds: the value that the story is about, and the words for its writes.
 
 use super::Canvas;
-use crate::drawing::parts::{self, EntryState};
-use crate::drawing::{Anchor, Group, point, text};
-use crate::geometry::Area;
+use crate::drawing::text;
 use crate::live::knowledge;
 use crate::pictures::Scene;
-use crate::pictures::colours::epoch_class;
+use crate::pictures::diagrams::logs::grid;
 use crate::texts::messages;
 use crate::texts::{Key, protocols};
 use zebu_core::id::Zxid;
@@ -15,7 +13,10 @@ use zebu_core::typed::message::Transaction;
 use zebu_core::typed::view::protocol::{Fact, Role, Stage};
 use zebu_core::typed::view::{DisplayState, LogCell, ProtocolView, ServerView};
 
-const ENTRIES: usize = 3;
+/// The length of a path that every token has room for.
+const SHORT_PATH: usize = 2;
+/// In type sizes.
+const LONGEST_TOKEN: f64 = 6.5;
 
 /// The znode that the story is about: the one that the lesson names, or else the one that was written last.
 pub fn subject(scene: &Scene<'_>) -> Option<String> {
@@ -27,6 +28,12 @@ pub fn subject(scene: &Scene<'_>) -> Option<String> {
         servers.flat_map(|server| &server.tree).filter(|znode| znode.mzxid > Zxid::ZERO && is_data(&znode.path));
     let newest = logged.chain(znodes.map(|znode| (znode.mzxid, znode.path.as_str()))).max_by_key(|(zxid, _)| *zxid);
     scene.highlight.znodes.first().cloned().or(newest.map(|(_, path)| path.into()))
+}
+
+/// Whether the newest entries of all logs write no other znode than this one.
+pub(super) fn is_only_path(scene: &Scene<'_>, path: &str) -> bool {
+    let newest = scene.view.servers.iter().flat_map(|server| server.log.iter().rev().take(grid::MAX_COLUMNS));
+    newest.filter_map(|cell| path_of(&cell.transaction)).all(|written| written == path)
 }
 
 fn is_data(path: &str) -> bool {
@@ -56,7 +63,7 @@ fn last_name(path: &str) -> String {
 }
 
 impl Canvas<'_> {
-    /// The value on a card, and its style class.
+    /// The value beside a disc, and its style class.
     pub(super) fn value(&self, server: &ServerView, size: f64, room: f64) -> (String, &'static str) {
         let t = self.scene.texts;
         if let Some(protocol) =
@@ -91,7 +98,7 @@ impl Canvas<'_> {
     }
 
     /// A view has only a part of a large tree, so a znode that it lacks may still exist.
-    fn lists_all_znodes(&self) -> bool {
+    pub(super) fn lists_all_znodes(&self) -> bool {
         let mut running = self.scene.view.servers.iter().filter(|server| server.state != DisplayState::Down);
         let is_whole =
             |id| self.scene.mirror.is_none_or(|mirror| mirror.server(id).is_some_and(|real| real.has_whole_tree()));
@@ -117,80 +124,11 @@ impl Canvas<'_> {
         (fact.unwrap_or_else(|| protocols::stage(t, protocol)), class)
     }
 
-    /// The newest entries that have room in a row.
-    pub(super) fn log(&self, server: &ServerView, row: Area) -> Group {
-        let (size, gap) = (self.small_type(), self.size * 0.25);
-        let mut shown = Vec::new();
-        let mut room = row.width();
-        for (zxid, state, content) in self.newest_entries(server) {
-            let width = (text::width(&content, size) + size * 0.7).max(self.size * 2.0).min(row.width());
-            if width > room {
-                break;
-            }
-            room -= width + gap;
-            shown.push((zxid, state, content, width));
-        }
-
-        let name = self.scene.texts.t(Key::ServerLog);
-        let name_width = text::width(&name, size) + gap;
-        let mut log = Group::new("log", "server-log");
-        let mut left = row.left;
-        if !shown.is_empty() && room + gap >= name_width {
-            log.text("soft-text", point(left, row.middle().y), size, Anchor::Start, &name);
-            left += name_width;
-        }
-        for (zxid, state, content, width) in shown.into_iter().rev() {
-            let key = if state == EntryState::InSnapshot { "snapshot".into() } else { zxid.to_string() };
-            let entry = parts::entry(&key, Area { left, right: left + width, ..row }, size, state, &content);
-            log.add(entry.class(epoch_class(zxid.epoch())).class_if(self.scene.highlight.fades_zxid(zxid), "is-faded"));
-            left += width + gap;
-        }
-        log
-    }
-
-    /// Newest first. Committed sessions would push the writes off the card, so they are only shown on request.
-    fn newest_entries(&self, server: &ServerView) -> Vec<(Zxid, EntryState, String)> {
-        let details = self.scene.options.details;
-        let entry = |cell: &LogCell| {
-            let state = match cell.committed {
-                _ if find(server, cell.zxid).is_none() || self.is_void(server, cell) => EntryState::Discarded,
-                true => EntryState::Committed,
-                false => EntryState::Proposed,
-            };
-            (cell.zxid, state, if details { cell.zxid.to_string() } else { self.content(&cell.transaction) })
-        };
-        let is_open = |cell: &LogCell| !cell.committed && server.serving;
-        let cells = server.log.iter().rev().filter(|cell| details || is_open(cell) || !cell.transaction.is_session());
-        let mut entries: Vec<_> = cells.take(ENTRIES).map(entry).collect();
-
-        // A snapshot from the leader replaces the log before it is on the disk.
-        let snapshot = if server.log.is_empty() { server.logged } else { server.snapshot };
-        // Of a real server, `snapshot` is only where its reports begin.
-        if self.scene.mirror.is_none()
-            && snapshot > Zxid::ZERO
-            && server.log.first().is_none_or(|first| first.zxid > snapshot)
-        {
-            let content = if details { snapshot.to_string() } else { self.scene.texts.t(Key::ServerSnapshot) };
-            entries.push((snapshot, EntryState::InSnapshot, content));
-        }
-        if let Some(dropped) = self.dropped(server) {
-            entries.insert(entries.partition_point(|(zxid, ..)| *zxid > dropped.zxid), entry(dropped));
-        }
-        entries.truncate(ENTRIES);
-        entries
-    }
-
     /// A write that this server has just removed from its log.
     pub(super) fn dropped(&self, server: &ServerView) -> Option<&LogCell> {
         let before = self.earlier(server)?;
         let mut open = before.log.iter().rev().take_while(|cell| !cell.committed);
         open.find(|cell| !cell.transaction.is_session() && find(server, cell.zxid).is_none() && self.is_lost(cell))
-    }
-
-    /// An aborted transaction, or a value that Paxos has replaced. It stays in the log.
-    fn is_void(&self, server: &ServerView, cell: &LogCell) -> bool {
-        self.epoch_word().is_none()
-            && server.protocol.as_ref().is_some_and(|protocol| protocol.void.contains(&cell.zxid))
     }
 
     /// An entry that has left a log may be in a snapshot. It is only lost if a later leader doesn't have it.
@@ -205,12 +143,20 @@ impl Canvas<'_> {
         self.scene.mirror.is_none() && leaders.any(lacks_it)
     }
 
-    /// What an entry says. The card already names the subject, so its value is enough.
-    fn content(&self, transaction: &Transaction) -> String {
-        match self.subject.and_then(|path| transaction.value_of(path)) {
-            Some(value) => value.into(),
-            None => self.transaction(transaction),
+    /// What a write says as a token, on its whole way. If the story has only one znode, a long path is left out.
+    pub(super) fn content(&self, transaction: &Transaction) -> String {
+        let value = self.only_path.filter(|path| path.len() > SHORT_PATH).and_then(|path| transaction.value_of(path));
+        match value {
+            Some(value) => text::fit(value, 1.0, LONGEST_TOKEN),
+            None => text::fit(&self.transaction(transaction), 1.0, LONGEST_TOKEN),
         }
+    }
+
+    /// A transaction that some server has, or has just had.
+    pub(super) fn transaction_at(&self, zxid: Zxid) -> Option<&Transaction> {
+        let mut servers =
+            self.scene.view.servers.iter().chain(self.scene.before.into_iter().flat_map(|before| &before.servers));
+        servers.find_map(|server| grid::find(server, zxid)).map(|cell| &*cell.transaction)
     }
 
     /// A transaction in a few characters.

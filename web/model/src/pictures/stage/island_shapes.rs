@@ -26,11 +26,6 @@ impl Canvas<'_> {
             let mut group = Group::new(index, "island").class(AT_ONCE).class(epoch.map_or("e0", epoch_class));
             group.rect("island-ground", place.area, self.size * 1.1);
 
-            if let Some(epoch) = epoch.filter(|epoch| self.is_new(*epoch)) {
-                let mut outline = Group::new(format!("new-{epoch}"), "new-epoch");
-                outline.rect("", place.area, self.size * 1.1);
-                group.add(outline);
-            }
             self.title(&mut group, island, place);
             if place.has_meter {
                 group
@@ -147,9 +142,9 @@ impl Canvas<'_> {
         let mut borders = Group::new("borders", "partition");
         let half = CHANNEL * self.size / 2.0;
         for IslandPlace { area, .. } in self.layout.islands.iter().skip(1) {
-            let (from, to) = match area.left > half {
+            let (from, to) = match area.left > self.layout.area.left + half {
                 true => (point(area.left - half, area.top + half), point(area.left - half, area.bottom - half)),
-                false => (point(half, area.top - half), point(self.layout.size.0 - half, area.top - half)),
+                false => (point(half, area.top - half), point(self.layout.area.right - half, area.top - half)),
             };
             borders.rect("touch-area", Area { left: from.x, top: from.y, right: to.x, bottom: to.y }.grown(half), 0.0);
             borders.line("partition-line", &jagged(from, to, half * 0.45));

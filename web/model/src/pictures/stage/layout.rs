@@ -1,7 +1,9 @@
 //! Where islands, servers and clients stand, and how much the servers can show. Constants are in type sizes.
 
 use super::arrangement::{Room, divide};
+use super::client_places::{ClientPlace, UPRIGHT};
 use super::islands::Island;
+use super::regions::Regions;
 use super::site_plan::{Grid, ROW, SitePlan};
 use crate::drawing::point;
 use crate::geometry::{Area, Point, Taken};
@@ -18,53 +20,52 @@ use zebu_scenario_file::saved_run::Geometry;
 pub(super) const TITLE: f64 = 2.2;
 pub(super) const METER: f64 = 2.5;
 
-/// The room for the words at each end of a title.
-const TITLE_WIDTH: f64 = 15.0;
-
 /// The distance between two islands.
 pub(super) const CHANNEL: f64 = 1.8;
 
-/// A client with its request and result, and one without them.
-const CLIENT: (f64, f64) = (7.8, 5.8);
-const BARE_CLIENT: (f64, f64) = (2.3, 2.3);
+/// The room for a crown above a disc, and between a disc and its words.
+pub(super) const CROWN: f64 = 0.9;
+pub(super) const CLEARANCE: f64 = 0.4;
 
-/// With more clients than this, only two have words.
-const FEW_CLIENTS: usize = 6;
-
-/// Pixels. Cards give up their logs before their type gets smaller than this, unless the screen is that small.
-const COMFORTABLE_TYPE: f64 = 15.0;
-
-/// The last thing that a card has room for.
+/// How much room a server has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Detail {
+    /// A small disc without words.
     Number,
-    Role,
-    Value,
-    Log,
+    Small,
+    Large,
 }
 
 impl Detail {
-    fn card(self) -> (f64, f64) {
+    fn diameter(self) -> f64 {
         match self {
-            Detail::Number => (2.8, 2.0),
-            Detail::Role => (6.3, 3.1),
-            Detail::Value => (8.6, 3.7),
-            Detail::Log => (9.6, 5.7),
+            Detail::Number => 2.0,
+            Detail::Small => 2.5,
+            Detail::Large => 3.6,
         }
     }
 
-    /// The height of the id and the role.
-    pub(super) fn heading(self) -> f64 {
-        if self == Detail::Role { 3.1 } else { 2.0 }
+    /// The width of a server's words.
+    pub(super) fn width(self) -> f64 {
+        match self {
+            Detail::Number => 2.6,
+            Detail::Small => 6.3,
+            Detail::Large => 7.6,
+        }
     }
 
-    /// The least distance between two cards.
+    /// The room for a disc with so many lines of words, in pixels.
+    fn footprint(self, lines: usize, type_size: f64) -> (f64, f64) {
+        let words = if lines == 0 { 0.0 } else { CLEARANCE + lines as f64 * ROW };
+        (self.width() * type_size, (CROWN + self.diameter() + words) * type_size)
+    }
+
+    /// The least distance between two footprints.
     fn gap(self) -> f64 {
         match self {
-            Detail::Number => 0.4,
-            Detail::Role => 0.9,
-            Detail::Value => 1.5,
-            Detail::Log => 1.9,
+            Detail::Number => 0.1,
+            Detail::Small => 0.3,
+            Detail::Large => 1.0,
         }
     }
 }
@@ -75,11 +76,14 @@ pub(super) type Seat = (ClientId, Option<ServerId>);
 #[derive(Clone, PartialEq)]
 pub(super) struct Request {
     size: (f64, f64),
+    area: Area,
     types: (f64, f64),
+    has_meters: bool,
     islands: Vec<Vec<ServerId>>,
-    /// The servers of each site of a deployment, and the number of lines below their headings.
+    /// The servers of each site of a deployment.
     sites: Vec<Vec<ServerId>>,
-    lines: f64,
+    /// How many lines of words a server has to say.
+    lines: usize,
     seats: Vec<Seat>,
     geometry: Geometry,
     leaders: Vec<ServerId>,
@@ -103,12 +107,19 @@ impl LayoutCache {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Layout {
     pub size: (f64, f64),
+    /// The part of the picture for servers and clients.
+    pub area: Area,
     pub type_size: f64,
     pub detail: Detail,
+    /// How many lines of words each server has room for.
+    pub(super) lines: usize,
     /// A deployment has one, around all its sites.
     pub islands: Vec<IslandPlace>,
     pub sites: SitePlan,
+    /// The square around each disc.
     pub servers: Vec<(ServerId, Area)>,
+    /// The room of each disc with its crown and its words.
+    pub(super) footprints: Vec<(ServerId, Area)>,
     /// The clients that have room.
     pub clients: Vec<ClientPlace>,
     /// The ends of the lines that would run behind a server otherwise.
@@ -124,18 +135,10 @@ pub struct IslandPlace {
     pub has_meter: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct ClientPlace {
-    pub id: ClientId,
-    pub area: Area,
-    /// The centre of its disc.
-    pub at: Point,
-    pub has_words: bool,
-}
-
 #[derive(Clone, Copy)]
 struct Choice {
     detail: Detail,
+    lines: usize,
     type_size: f64,
     /// The number of islands side by side.
     columns: usize,
@@ -146,187 +149,184 @@ struct Choice {
 impl Request {
     pub(super) fn new(
         scene: &Scene<'_>,
+        regions: &Regions,
         islands: &[Island<'_>],
         seats: Vec<Seat>,
         deployment: Option<&Deployment>,
     ) -> Request {
         let sites = deployment.iter().flat_map(|all| all.sites.iter().map(|site| all.servers_in(&site.name).collect()));
         let geometry = scene.options.geometry;
-        let wide =
-            if scene.view.servers.len() <= 3 { scene.type_size(50.0, 22.0) } else { scene.type_size(58.0, 24.5) };
-        let leaders = islands.iter().filter_map(|island| Some(island.leader?.id));
+        let leaders = match geometry {
+            Geometry::Row => islands.iter().filter_map(|island| Some(island.leader?.id)).collect(),
+            Geometry::Ring | Geometry::Centres => Vec::new(),
+        };
+
+        let area = regions.servers;
+        let height = if scene.view.servers.len() <= 3 { 20.0 } else { 24.0 };
+        let largest = Scene { size: (area.width(), area.height()), ..*scene }
+            .type_size(if regions.is_wide { 37.0 } else { 28.0 }, height);
+
         Request {
             size: scene.size,
-            types: (scene.smallest_type, wide.max(scene.type_size(34.0, 34.0))),
+            area,
+            types: (scene.smallest_type, largest),
+            has_meters: regions.logs.is_none(),
             islands: islands.iter().map(|island| island.servers.iter().map(|server| server.id).collect()).collect(),
             sites: sites.collect(),
-            lines: if scene.texts.is_weighted { 3.0 } else { 2.0 },
+            lines: super::server::line_count(scene, regions, deployment.is_some()),
             seats,
             geometry,
-            leaders: leaders.filter(|_| geometry == Geometry::Row).collect(),
+            leaders,
             moved: scene.options.moved.clone(),
         }
     }
 
-    /// The first choice with room for everything. Failing that, clients lose their words, and then cards may touch.
+    /// The first choice with room for everything. Failing that, clients stand on links or lose their words, and then
+    /// servers may touch.
     fn solve(&self) -> Layout {
         if !self.sites.is_empty() {
             return self.solve_sites();
         }
 
-        let mut without_words = None;
+        let speaking = |layout: &Layout| layout.clients.iter().filter(|client| client.words.is_some()).count();
+        let mut crowded: Option<Layout> = None;
         for choice in self.choices() {
-            if choice.detail < Detail::Value && without_words.is_some() {
+            if crowded.as_ref().is_some_and(|layout| choice.lines < layout.lines) {
                 break;
             }
             let (mut layout, fits) = self.place_servers(choice);
             if !fits {
                 continue;
             }
-            layout.place_clients(&self.seats);
-            let wanted = if choice.detail == Detail::Log { 2 } else { 1 };
-            if layout.clients.iter().filter(|client| client.has_words).count() >= self.seats.len().min(wanted) {
+
+            if layout.place_clients(&self.seats) >= self.seats.len().min(2) {
                 return layout;
             }
-            without_words.get_or_insert(layout);
+            if crowded.as_ref().is_none_or(|other| speaking(other) < speaking(&layout)) {
+                crowded = Some(layout);
+            }
         }
 
         let columns = self.islands.len().isqrt().max(1);
-        let tightest = Choice { detail: Detail::Number, type_size: self.types.0, columns, has_margins: false };
-        without_words.unwrap_or_else(|| self.place_servers(tightest).0)
+        let tightest =
+            Choice { detail: Detail::Number, lines: 0, type_size: self.types.0, columns, has_margins: false };
+        crowded.unwrap_or_else(|| self.place_servers(tightest).0)
     }
 
     fn solve_sites(&self) -> Layout {
-        let (detail, grid) = self.best_grid();
+        let (detail, lines, grid) = self.best_grid();
         let sites = grid.plan(&self.sites);
-        let mut servers = Vec::new();
+        let mut layout = Layout { detail, lines, ..Layout::new(self.size, self.area, grid.type_size) };
+
         for ((members, centres), site) in self.sites.iter().zip(grid.centres(&sites, &self.sites)).zip(&sites.areas) {
             let room = grid.room(&sites, *site, members.len()).centres;
             for (id, at) in members.iter().zip(centres) {
-                let at = self.moved.get(id).map_or(at, |(x, y)| room.nearest(point(x * self.size.0, y * self.size.1)));
-                servers.push((*id, Area::around(at, grid.card.0, grid.card.1)));
+                let at = self.chosen_place(*id).map_or(at, |chosen| room.nearest(chosen));
+                layout.add_server(*id, at, at.y < room.middle().y - 1.0);
             }
         }
 
-        let area = Area::new(0.0, 0.0, self.size.0, self.size.1);
-        let body = Area { top: grid.area.top, ..area };
-        let islands = vec![IslandPlace { members: self.sites.concat(), area, body, has_meter: false }];
-        let mut layout = Layout {
-            size: self.size,
-            type_size: grid.type_size,
-            detail,
-            islands,
-            sites,
-            servers,
-            clients: Vec::new(),
-            detours: BTreeMap::new(),
-        };
+        let body = Area { top: grid.area.top, ..self.area };
+        layout.islands = vec![IslandPlace { members: self.sites.concat(), area: self.area, body, has_meter: false }];
+        layout.sites = sites;
         layout.place_clients(&self.seats);
         layout
     }
 
-    /// The cards say as much as there is room for, in the largest type.
-    fn best_grid(&self) -> (Detail, Grid) {
-        let ((smallest, largest), count, all) = (self.types, self.sites.len(), self.lines);
-        let cards = [
-            (Detail::Value, all),
-            (Detail::Value, all - 1.0),
-            (Detail::Role, all - 1.0),
-            (Detail::Value, 1.0),
-            (Detail::Role, 0.0),
-            (Detail::Number, 0.0),
-        ];
-        for (detail, lines) in cards {
-            // Sites have no meter below them, so the type can be a little larger than that of islands.
-            let sizes = (smallest as u32..=(largest * 1.15) as u32).rev().map(f64::from);
-            let mut grids =
-                sizes.flat_map(|size| (1..=count).rev().map(move |columns| self.grid(detail, lines, size, columns)));
+    /// The servers say as much as there is room for, in the largest type.
+    fn best_grid(&self) -> (Detail, usize, Grid) {
+        let count = self.sites.len();
+        for (detail, lines, size) in self.sizes() {
+            let mut grids = (1..=count).rev().map(|columns| self.grid(detail, lines, size, columns));
             if let Some(grid) = grids.find(|grid| grid.fits(&self.sites)) {
-                return (detail, grid);
+                return (detail, lines, grid);
             }
         }
 
         let tightest =
-            |columns| Grid { gap: 1.0, lists_routes: false, ..self.grid(Detail::Number, 0.0, smallest, columns) };
+            |columns| Grid { gap: 0.0, lists_routes: false, ..self.grid(Detail::Number, 0, self.types.0, columns) };
         (
             Detail::Number,
+            0,
             (1..=count).map(tightest).find(|grid| grid.fits(&self.sites)).unwrap_or(tightest(count.min(3))),
         )
     }
 
+    /// Discs, numbers of lines and type sizes, the best first. Discs shrink before the type gets hard to read.
+    fn sizes(&self) -> Vec<(Detail, usize, f64)> {
+        let (smallest, largest) = self.types;
+        let small = (1..=self.lines).rev().map(|lines| (Detail::Small, lines));
+
+        let mut sizes = Vec::new();
+        for (detail, lines) in [(Detail::Large, self.lines)].into_iter().chain(small).chain([(Detail::Number, 0)]) {
+            let least = if detail == Detail::Large { (largest * 0.85).max(smallest) } else { smallest };
+            sizes.extend((least as u32..=largest as u32).rev().map(|size| (detail, lines, f64::from(size))));
+        }
+        sizes
+    }
+
     /// The user's own clients stand beside the sites, or below them.
-    fn grid(&self, detail: Detail, lines: f64, size: f64, columns: usize) -> Grid {
-        let mut area = Area { top: METER * size, ..Area::new(0.0, 0.0, self.size.0, self.size.1).grown(-size * 0.5) };
+    fn grid(&self, detail: Detail, lines: usize, size: f64, columns: usize) -> Grid {
+        let mut area = Area { top: self.area.top + TITLE * size, ..self.area };
         match self.seats.len() {
             0 => {}
-            _ if self.size.0 < self.size.1 * 1.2 => area.bottom -= CLIENT.1 * size,
-            1 | 2 => area.right -= CLIENT.0 * size,
-            _ => area.right -= (CLIENT.0 * 2.0 + 1.0) * size,
+            _ if area.width() < area.height() * 1.2 => area.bottom -= UPRIGHT.1 * size,
+            1 | 2 => area.right -= UPRIGHT.0 * size,
+            _ => area.right -= (UPRIGHT.0 * 2.0 + 1.0) * size,
         }
 
-        let width = if detail == Detail::Value { Detail::Log } else { detail }.card().0;
-        let card = (width * size, (detail.heading() + lines * ROW) * size);
-        Grid { area, columns, type_size: size, card, gap: detail.gap() * size, lists_routes: true }
+        let footprint = detail.footprint(lines, size);
+        Grid { area, columns, type_size: size, footprint, gap: detail.gap() * size, lists_routes: true }
     }
 
     /// The best first.
     fn choices(&self) -> Vec<Choice> {
-        let ((smallest, largest), count) = (self.types, self.islands.len());
+        let count = self.islands.len();
         let mut choices = Vec::new();
-        for detail in [Detail::Log, Detail::Value, Detail::Role, Detail::Number] {
-            let least =
-                if detail == Detail::Log { COMFORTABLE_TYPE.min(largest * 0.8).max(smallest) } else { smallest };
-            for step in 0..=(largest - least) as u32 {
-                for index in 0..count {
-                    let columns = if self.size.0 > self.size.1 * 1.2 { count - index } else { index + 1 };
-                    let type_size = largest - f64::from(step);
-                    choices.extend([true, false].map(|has_margins| Choice { detail, type_size, columns, has_margins }));
-                }
+        for (detail, lines, type_size) in self.sizes() {
+            for index in 0..count {
+                let columns = if self.area.width() > self.area.height() { count - index } else { index + 1 };
+                choices.extend([false, true].map(|has_margins| Choice {
+                    detail,
+                    lines,
+                    type_size,
+                    columns,
+                    has_margins,
+                }));
             }
         }
 
-        // A few islands are easiest to compare in one line. A large ring leaves no room for clients in its corners.
-        let is_large_ring = count == 1 && self.islands.iter().any(|island| island.len() > 5);
+        // A few islands are easiest to compare in one line.
         choices.retain(|choice| count > 3 || choice.columns == 1 || choice.columns == count);
-        choices.retain(|choice| choice.has_margins || !is_large_ring || choice.detail < Detail::Log);
         choices
     }
 
-    /// Also returns whether the cards keep their distance.
+    /// Also returns whether the footprints keep their distance.
     fn place_servers(&self, choice: Choice) -> (Layout, bool) {
-        let Choice { detail, type_size, .. } = choice;
-        let card = (detail.card().0 * type_size, detail.card().1 * type_size);
-        let islands = self.place_islands(choice);
+        let Choice { detail, lines, type_size, .. } = choice;
+        let footprint = detail.footprint(lines, type_size);
+        let mut layout = Layout { detail, lines, ..Layout::new(self.size, self.area, type_size) };
 
-        let (mut servers, mut fits) = (Vec::new(), true);
-        for island in &islands {
-            let room = Room { centres: self.room_for_centres(island, choice, card), card };
+        let mut fits = true;
+        for island in self.place_islands(choice) {
+            let room = Room { centres: self.room_for_centres(&island, choice, footprint), footprint };
             let places = self.arrange(&room, &island.members, choice);
             fits &= room.gap(&places) >= detail.gap() * type_size && island.area.width() >= type_size * 6.0;
+
             for (id, at) in island.members.iter().zip(places) {
-                let at = self.moved_place(*id, island, card).unwrap_or(at);
-                servers.push((*id, Area::around(at, card.0, card.1)));
+                let at = self.moved_place(*id, &island, footprint).unwrap_or(at);
+                // Words stand outside the ring, where no message passes.
+                layout.add_server(*id, at, at.y < room.centres.middle().y - 1.0);
             }
+            layout.islands.push(island);
         }
-        (
-            Layout {
-                size: self.size,
-                type_size,
-                detail,
-                islands,
-                sites: SitePlan::default(),
-                servers,
-                clients: Vec::new(),
-                detours: BTreeMap::new(),
-            },
-            fits,
-        )
+        (layout, fits)
     }
 
     /// Rows of islands. Each gets room by its servers, so that nothing else moves when a client does.
     fn place_islands(&self, Choice { type_size: size, columns, .. }: Choice) -> Vec<IslandPlace> {
         let weight = |members: &Vec<ServerId>| 1.0 + members.len() as f64 * 0.8;
-        let whole = Area::new(0.0, 0.0, self.size.0, self.size.1).grown(-size * 0.35);
+        let whole = self.area;
         let rows = self.islands.chunks(columns);
         let heights = rows.clone().map(|row| row.iter().map(weight).fold(0.0, f64::max) + 1.0).collect();
 
@@ -335,7 +335,7 @@ impl Request {
             let columns = divide(whole.left, whole.right, CHANNEL * size, row.iter().map(weight).collect());
             for (members, (left, right)) in row.iter().zip(columns) {
                 let area = Area { left, top, right, bottom };
-                let has_meter = area.height() >= size * 10.5;
+                let has_meter = self.has_meters && area.height() >= size * 10.5;
                 let bottom = bottom - size * if has_meter { METER } else { 0.2 };
                 let body = Area { top: top + TITLE * size, bottom, ..area.grown(-size * 0.3) };
                 places.push(IslandPlace { members: members.clone(), area, body, has_meter });
@@ -344,22 +344,23 @@ impl Request {
         places
     }
 
-    fn room_for_centres(&self, island: &IslandPlace, choice: Choice, card: (f64, f64)) -> Area {
-        let (size, mut room) = (choice.type_size, island.body);
-        let margin = (CLIENT.0 + 0.8) * size;
-        if choice.has_margins && self.islands.len() == 1 {
-            (room.left, room.right) = (room.left + margin, room.right - margin);
-        } else if choice.has_margins && island.members.len() == 2 {
-            if room.middle().x < self.size.0 / 2.0 { room.left += margin } else { room.right -= margin }
+    fn room_for_centres(&self, island: &IslandPlace, choice: Choice, footprint: (f64, f64)) -> Area {
+        let size = choice.type_size;
+        let mut room = island.body;
+        if choice.has_margins && self.has_clients(island) {
+            let margin = UPRIGHT.0 * size;
+            if room.middle().x <= self.area.middle().x + 1.0 { room.left += margin } else { room.right -= margin }
         }
 
-        // Crowns and notes stand above and below the cards. Few cards stay together on a large island.
-        let edge = size * if choice.detail >= Detail::Value { 2.0 } else { 1.2 };
-        let widest = card.0 * if island.members.len() == 4 { 2.0 } else { island.members.len() as f64 * 0.9 };
-        if choice.detail == Detail::Log && island.members.len() <= 4 {
-            room.top += size * 0.6;
-        }
-        Area::around(room.middle(), (room.width() - card.0 - size).min(widest), room.height() - card.1 - edge)
+        // A note may follow the words of a server. Few servers stay together on a large island.
+        let notes = size * if choice.detail == Detail::Large { 1.8 } else { 0.4 };
+        let height = room.height() - footprint.1 - notes;
+        let widest = (height * 1.2).max(footprint.0 * (island.members.len() as f64 * 0.47).max(2.1));
+        Area::around(room.middle(), (room.width() - footprint.0).min(widest), height)
+    }
+
+    fn has_clients(&self, island: &IslandPlace) -> bool {
+        self.seats.iter().any(|(_, server)| server.is_none_or(|server| island.members.contains(&server)))
     }
 
     fn arrange(&self, room: &Room, members: &[ServerId], choice: Choice) -> Vec<Point> {
@@ -370,24 +371,70 @@ impl Request {
             Geometry::Centres => room.datacentres(count),
         };
         let is_tight = room.gap(&wanted) < choice.detail.gap() * choice.type_size;
-        let allows_grid = choice.detail == Detail::Number || choice.detail == Detail::Role && self.islands.len() > 1;
+        let allows_grid = choice.detail == Detail::Number || choice.detail == Detail::Small && self.islands.len() > 1;
         if is_tight && allows_grid { room.grid(count) } else { wanted }
     }
 
     /// Where somebody has put a server. During a partition its island decides.
-    fn moved_place(&self, id: ServerId, island: &IslandPlace, card: (f64, f64)) -> Option<Point> {
-        let (x, y) = self.moved.get(&id).filter(|_| self.islands.len() == 1)?;
-        let room = Area::around(island.body.middle(), island.body.width() - card.0, island.body.height() - card.1);
-        Some(room.nearest(point(x * self.size.0, y * self.size.1)))
+    fn moved_place(&self, id: ServerId, island: &IslandPlace, footprint: (f64, f64)) -> Option<Point> {
+        if self.islands.len() > 1 {
+            return None;
+        }
+        let room =
+            Area::around(island.body.middle(), island.body.width() - footprint.0, island.body.height() - footprint.1);
+        Some(room.nearest(self.chosen_place(id)?))
+    }
+
+    fn chosen_place(&self, id: ServerId) -> Option<Point> {
+        let (x, y) = self.moved.get(&id)?;
+        Some(point(self.area.left + x * self.area.width(), self.area.top + y * self.area.height()))
     }
 }
 
 impl Layout {
+    /// A layout with nothing in it.
+    pub(super) fn new(size: (f64, f64), area: Area, type_size: f64) -> Layout {
+        Layout {
+            size,
+            area,
+            type_size,
+            detail: Detail::Large,
+            lines: 0,
+            islands: Vec::new(),
+            sites: SitePlan::default(),
+            servers: Vec::new(),
+            footprints: Vec::new(),
+            clients: Vec::new(),
+            detours: BTreeMap::new(),
+        }
+    }
+
+    fn add_server(&mut self, id: ServerId, at: Point, has_words_above: bool) {
+        let (width, height) = self.detail.footprint(self.lines, self.type_size);
+        let footprint = Area::around(at, width, height);
+        let diameter = self.detail.diameter() * self.type_size;
+        let top = if has_words_above { footprint.bottom - diameter } else { footprint.top + CROWN * self.type_size };
+
+        self.servers.push((id, Area::new(at.x - diameter / 2.0, top, diameter, diameter)));
+        self.footprints.push((id, footprint));
+    }
+
+    pub(super) fn has_words_above(&self, id: ServerId) -> bool {
+        let mut places = self.servers.iter().zip(&self.footprints);
+        places.any(|((server, disc), (_, footprint))| {
+            *server == id && self.lines > 0 && disc.middle().y > footprint.middle().y
+        })
+    }
+
+    /// A point as shares of the servers' room, in which a link keeps the place of a moved server.
+    pub fn shares_of(&self, at: Point) -> (f64, f64) {
+        ((at.x - self.area.left) / self.area.width(), (at.y - self.area.top) / self.area.height())
+    }
     pub fn server(&self, id: ServerId) -> Option<Area> {
         self.servers.iter().find(|(server, _)| *server == id).map(|(_, area)| *area)
     }
 
-    /// A server's card or a client's disc.
+    /// The disc of a server or a client.
     pub fn area_of(&self, place: Place) -> Option<Area> {
         match place {
             Place::Server(id) => self.server(id),
@@ -405,7 +452,8 @@ impl Layout {
         }
 
         let (from, to) = (self.area_of(from)?, self.area_of(to)?);
-        Some((from.exit(from.middle(), to.middle()), to.exit(to.middle(), from.middle())))
+        let edge = |disc: Area, other: Area| disc.middle().ahead(other.middle(), disc.width() / 2.0);
+        Some((edge(from, to), edge(to, from)))
     }
 
     pub fn island_of(&self, server: ServerId) -> Option<&IslandPlace> {
@@ -421,7 +469,7 @@ impl Layout {
 
     pub(super) fn taken(&self) -> Taken {
         let mut taken = Taken::new(self.size.0, self.size.1);
-        self.servers.iter().for_each(|(_, card)| taken.area(*card));
+        self.servers.iter().for_each(|(_, disc)| taken.area(*disc));
         taken
     }
 
@@ -432,7 +480,7 @@ impl Layout {
 
         let detour = |(from, to): (Place, Place)| {
             let others = self.servers.iter().filter(|(id, _)| ![from, to].contains(&Place::Server(*id)));
-            let others: Vec<Area> = others.map(|(_, card)| *card).collect();
+            let others: Vec<Area> = others.map(|(_, footprint)| *footprint).collect();
             let (start, end) =
                 super::detours::between(self.area_of(from)?, self.area_of(to)?, &others, self.type_size)?;
             Some([((from, to), (start, end)), ((to, from), (end, start))])
@@ -440,92 +488,4 @@ impl Layout {
         self.detours = links.chain(tethers).filter_map(detour).flatten().collect();
         self
     }
-
-    fn place_clients(&mut self, seats: &[Seat]) {
-        let mut taken = Taken::new(self.size.0, self.size.1);
-        self.servers.iter().for_each(|(_, card)| taken.area(card.grown(self.type_size * 0.6)));
-        self.sites.areas.iter().for_each(|site| taken.area(*site));
-
-        for IslandPlace { area, body, .. } in &self.islands {
-            let (title, width) = (Area { bottom: body.top, ..*area }, (TITLE_WIDTH * self.type_size).min(area.width()));
-            taken.area(Area { right: title.left + width, ..title });
-            taken.area(Area { left: title.right - width, ..title });
-        }
-
-        for (index, (id, server)) in seats.iter().enumerate() {
-            let may_speak = seats.len() <= FEW_CLIENTS || index < 2;
-            let with_words = may_speak.then(|| self.seat_near(*server, CLIENT, &taken)).flatten();
-            let with_words = with_words.filter(|seat| index < 2 || !self.is_behind_a_server(*seat, *server));
-            let Some(area) = with_words.or_else(|| self.seat_near(*server, BARE_CLIENT, &taken)) else { continue };
-            taken.area(area);
-            self.clients.push(ClientPlace {
-                id: *id,
-                area,
-                at: self.disc_in(area, *server),
-                has_words: with_words.is_some(),
-            });
-        }
-    }
-
-    /// The disc is between the words and the server, so that its line doesn't cross them.
-    fn disc_in(&self, seat: Area, server: Option<ServerId>) -> Point {
-        let inset = self.type_size * BARE_CLIENT.1 / 2.0;
-        let is_above =
-            server.and_then(|id| self.server(id)).is_some_and(|card| seat.middle().y < card.top + inset / 2.0);
-        point(seat.middle().x, if is_above { seat.bottom - inset } else { seat.top + inset })
-    }
-
-    /// Whether another card stands between a client and its server.
-    fn is_behind_a_server(&self, seat: Area, server: Option<ServerId>) -> bool {
-        let (disc, card) = (
-            self.disc_in(seat, server),
-            server.and_then(|id| self.server(id)).unwrap_or(Area::new(0.0, 0.0, 0.0, 0.0)),
-        );
-        self.servers.iter().any(|(_, other)| *other != card && other.is_crossed(disc, card.middle()))
-    }
-
-    /// The best free place for a client: close to its server, on no link, and with a clear line to the server.
-    fn seat_near(&self, server: Option<ServerId>, (width, height): (f64, f64), taken: &Taken) -> Option<Area> {
-        let size = self.type_size;
-        let island = server.and_then(|id| self.island_of(id)).or(self.islands.first())?;
-        let card = server.and_then(|id| self.server(id)).unwrap_or(Area::new(0.0, 0.0, 0.0, 0.0));
-        let centres: Vec<Point> = island.members.iter().filter_map(|id| Some(self.server(*id)?.middle())).collect();
-
-        let mean = |part: fn(&Point) -> f64| centres.iter().map(part).sum::<f64>() / centres.len() as f64;
-        let middle = point(mean(|at| at.x), mean(|at| at.y));
-
-        let mut best: Option<(f64, Area)> = None;
-        for seat in positions(
-            Area { top: island.area.top + size * 0.2, ..island.body },
-            width * size,
-            height * size,
-            size * 0.9,
-        ) {
-            let disc = self.disc_in(seat, server);
-            let distance = (disc.distance(card.nearest(disc)) / size - width * 0.65).abs();
-            let cost = distance + (disc.y - card.middle().y + size).abs() / size * 0.3;
-            if best.is_some_and(|(best, _)| best <= cost) || !taken.is_free(&seat) {
-                continue;
-            }
-
-            let is_on_link = centres.iter().any(|a| centres.iter().chain([&middle]).any(|b| seat.is_crossed(*a, *b)));
-            let is_behind = self.is_behind_a_server(seat, server);
-            let cost = cost + if is_on_link { 10.0 } else { 0.0 } + if is_behind { 20.0 } else { 0.0 };
-            if best.is_none_or(|(best, _)| cost < best) {
-                best = Some((cost, seat));
-            }
-        }
-        best.map(|(_, seat)| seat)
-    }
-}
-
-/// Boxes of one size all over `room`, about `step` apart.
-fn positions(room: Area, width: f64, height: f64, step: f64) -> impl Iterator<Item = Area> {
-    let offsets = move |spare: f64| {
-        let count = (spare / step).ceil().max(1.0);
-        (0..=count as u32).filter(move |_| spare >= 0.0).map(move |index| spare * f64::from(index) / count)
-    };
-    offsets(room.width() - width).flat_map(move |x| {
-        offsets(room.height() - height).map(move |y| Area::new(room.left + x, room.top + y, width, height))
-    })
 }

@@ -1,41 +1,53 @@
-//! The stage: servers with what they hold, in islands, with their links and clients. The messages between them move in
-//! every frame, and are in [`crate::pictures::packets`].
+//! The stage: the servers with their links, clients and messages, all logs, and the znodes of one server. Each fact has
+//! one place, and all parts are drawn from the same moment.
 
-pub(super) mod arrangement;
-mod card;
+mod arrangement;
 mod client_home;
+mod client_places;
 mod clients;
+mod comparison;
 mod detours;
+mod enlarge;
 pub mod gestures;
 mod holdings;
 mod island_shapes;
 pub mod islands;
 pub mod layout;
 mod links;
+mod logs;
 mod notes;
+mod phases;
 mod quorum;
+mod regions;
+mod rules;
 pub mod seat;
+mod server;
 mod site_plan;
 mod sites;
 #[cfg(test)]
 pub(crate) mod tests;
+pub mod traffic;
 mod without_stream;
+mod znodes;
 
 use crate::action::View;
 use crate::drawing::{Drawing, Group};
-use crate::geometry::Taken;
+use crate::follow::reaction::Reaction;
+use crate::follow::rules::Topic;
+use crate::geometry::{Point, Taken};
 use crate::history::messages::Side;
 use crate::pictures::Scene;
 use crate::pictures::quorum_rule::QuorumRule;
 use crate::texts::Key;
 pub use client_home::home;
-pub(super) use clients::request_and_result;
 pub use holdings::subject;
 use islands::Island;
 use layout::{Layout, LayoutCache, Request};
+use regions::Regions;
 use std::rc::Rc;
+use traffic::Traffic;
 use zebu_core::collections::BTreeMap;
-use zebu_core::id::ServerId;
+use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::deployment::Deployment;
 use zebu_core::sim::fault::ActiveFaults;
 use zebu_core::sim::load::{Obstacle, SiteClients};
@@ -49,8 +61,12 @@ const LOOK_BACK: usize = 4_000;
 pub struct Marks {
     /// Whether people can stop servers and write.
     pub has_controls: bool,
+    /// Whether a click on an entry or a vote can follow it.
+    pub can_follow: bool,
     /// A lesson is under way, which brings its own clients.
     pub is_scripted: bool,
+    /// It shows real servers as they work.
+    pub is_real_time: bool,
     /// The server that the caption is about.
     pub spoken: Option<ServerId>,
     /// Causes and effects of the event that is picked in the space-time diagram.
@@ -58,17 +74,14 @@ pub struct Marks {
     pub lit_messages: BTreeMap<u64, Side>,
 }
 
-/// Everything that stands still between two events.
+/// One moment. Only its messages move until the next event.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Stage {
     pub drawing: Drawing,
     pub layout: Rc<Layout>,
-    /// Where the text of a message must not be.
-    pub taken: Rc<Taken>,
-    pub lit: BTreeMap<u64, Side>,
+    pub traffic: Rc<Traffic>,
     pub has_controls: bool,
-    pub shows_zxids: bool,
-    pub message_type: f64,
+
     /// The pairs of servers between which something can pass.
     open_links: Vec<(ServerId, ServerId)>,
 }
@@ -78,7 +91,10 @@ struct Canvas<'a> {
     scene: &'a Scene<'a>,
     marks: &'a Marks,
     layout: &'a Layout,
+    regions: Regions,
     subject: Option<&'a str>,
+    /// The subject, if no other znode is being written.
+    only_path: Option<&'a str>,
     /// The type size, by which everything is measured.
     size: f64,
     faults: ActiveFaults,
@@ -87,6 +103,9 @@ struct Canvas<'a> {
     site_clients: Vec<SiteClients>,
     obstacle: Option<Obstacle>,
     taken: Taken,
+    /// Where entries and znodes have been drawn, so that a token can travel from one part to the next.
+    entry_places: BTreeMap<(ServerId, Zxid), Point>,
+    znode_places: BTreeMap<String, Point>,
 }
 
 impl Stage {
@@ -100,7 +119,8 @@ impl Stage {
         let islands: Vec<Island<'_>> = members.iter().map(|members| Island::new(scene.view, members)).collect();
         let deployment = scene.world.simulation().and_then(|world| world.deployment());
         let seats = clients::seats(scene, marks.has_controls && !marks.is_scripted && deployment.is_none());
-        let layout = cache.get(Request::new(scene, &islands, seats, deployment));
+        let regions = Regions::new(scene, deployment.is_some());
+        let layout = cache.get(Request::new(scene, &regions, &islands, seats, deployment));
         let subject = holdings::subject(scene);
 
         let (size, faults, taken) = (layout.type_size, scene.world.active_faults(), layout.taken());
@@ -108,7 +128,9 @@ impl Stage {
             scene,
             marks: &marks,
             layout: &layout,
+            regions,
             subject: subject.as_deref(),
+            only_path: subject.as_deref().filter(|path| holdings::is_only_path(scene, path)),
             size,
             faults,
             rule: scene.quorum_rule(),
@@ -116,15 +138,15 @@ impl Stage {
             site_clients: scene.world.simulation().map(|world| world.site_clients()).unwrap_or_default(),
             obstacle: scene.world.obstacle(),
             taken,
+            entry_places: BTreeMap::new(),
+            znode_places: BTreeMap::new(),
         };
         let root = canvas.draw(&islands);
         Stage {
             drawing: Drawing { size: scene.size, root: Rc::new(root) },
-            taken: Rc::new(canvas.taken),
+            traffic: Rc::new(canvas.traffic()),
             has_controls: marks.has_controls,
-            lit: marks.lit_messages,
-            shows_zxids: scene.options.details,
-            message_type: (size * 0.8).max(scene.smallest_type),
+
             open_links: layout.links().filter(|(a, b)| islands::are_linked(scene.view, *a, *b)).collect(),
             layout,
         }
@@ -136,6 +158,11 @@ impl Canvas<'_> {
         let label = self.scene.texts.fill(Key::AppStageLabel, &[("n", &self.scene.view.servers.len())]);
         let mut root = Group::new(View::Stage.name(), "").label(label);
 
+        let Regions { phases, logs, znodes, rules, .. } = self.regions;
+        for area in [phases, logs, znodes, rules].into_iter().flatten() {
+            self.taken.area(area);
+        }
+
         // What is drawn first has the first choice of the free room.
         let ground = match self.deployment {
             Some(deployment) => self.sites(deployment, islands),
@@ -143,11 +170,57 @@ impl Canvas<'_> {
         };
         let (tethers, clients) = self.clients();
         let servers = self.servers(islands);
-        let (links, notes) = self.links();
-        for layer in [ground, tethers, links, notes, clients, servers] {
+        let notes = self.notes(islands);
+        let (links, link_notes) = self.links();
+        for layer in [ground, tethers, links, link_notes, clients, servers, notes] {
             root.add(layer);
         }
+
+        root.groups.extend(self.other_parts(islands).into_iter().flatten().map(Rc::new));
         root
+    }
+
+    fn other_parts(&mut self, islands: &[Island<'_>]) -> [Option<Group>; 6] {
+        let Regions { phases, mut logs, mut znodes, rules, servers, .. } = self.regions;
+
+        // Two compared votes take the place of the znodes, or else of the logs.
+        let comparison = self.comparison(znodes.or(logs).unwrap_or(servers));
+        if self.topic() == Some(Topic::Election) && znodes.take().is_none() && comparison.is_some() {
+            logs = None;
+        }
+
+        [
+            self.enlarge_servers(),
+            phases.map(|area| self.phases(islands, area)),
+            logs.map(|area| self.logs(islands, area)),
+            znodes.map(|area| self.znodes(area)),
+            comparison,
+            rules.zip(self.topic()).map(|(area, topic)| self.rules(topic, area)),
+        ]
+    }
+
+    /// The island that can make progress, or else the largest.
+    fn strongest<'i>(&self, islands: &'i [Island<'i>]) -> Option<&'i Island<'i>> {
+        islands.iter().max_by_key(|island| (island.has_quorum(&self.rule), island.running_voters().len()))
+    }
+
+    /// What the rules are about, while something is followed.
+    fn topic(&self) -> Option<Topic> {
+        self.scene.options.follows.then(|| self.scene.focus.topic(self.scene.world.spec().protocol, self.scene.view))
+    }
+
+    fn reaction(&self) -> Option<&Reaction> {
+        self.scene.focus.shown.map(|(followed, _)| &followed.reaction)
+    }
+
+    /// Whether writes come faster than their tokens could travel.
+    fn is_under_load(&self) -> bool {
+        self.deployment.is_some() || self.marks.is_real_time
+    }
+
+    /// The type size of titles, remarks and counts.
+    fn side_type(&self) -> f64 {
+        (self.regions.type_size * 0.9).max(self.scene.smallest_type)
     }
 
     /// The type size of what matters less.

@@ -1,13 +1,17 @@
-//! The line beside a server's card: what is about to happen to it, or what just has.
+//! The line beside a server: what is about to happen to it, or what just has.
 
 use super::Canvas;
 use super::holdings::has_decided;
 use super::islands::{Island, is_established};
-use super::layout::Detail;
-use crate::drawing::{Anchor, Group, point, text};
-use crate::geometry::Area;
+use crate::drawing::glide::AT_ONCE;
+use crate::drawing::{Anchor, Group, text};
+use crate::follow::rules::Topic;
+use crate::geometry::{Area, Point};
+use crate::history::event_index::Entry;
+use crate::pictures::diagrams::events;
 use crate::pictures::timer_arc;
 use crate::texts::Key;
+use zebu_core::id::ServerId;
 use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
 use zebu_core::status::TimerKind;
 use zebu_core::typed::message::Operation;
@@ -15,44 +19,73 @@ use zebu_core::typed::trace::TraceEvent;
 use zebu_core::typed::view::{DisplayState, ServerView};
 
 impl Canvas<'_> {
-    /// One line below or above the card, if there is something to say and room for it.
-    pub(super) fn note(&mut self, server: &ServerView, island: &Island<'_>, card: Area) -> Option<Group> {
-        let (class, words) = match self.outside(server) {
-            Some(outside) => ("soft-text outlined-text", outside.note?),
-            None => self.note_words(server, island)?,
-        };
+    /// One more line at each server that has something to say, and room for it.
+    pub(super) fn notes(&mut self, islands: &[Island<'_>]) -> Group {
+        let mut layer = Group::new("notes", "");
+        for island in islands {
+            for server in &island.servers {
+                let you = (self.scene.focus.you == Some(server.id))
+                    .then(|| ("bold-text outlined-text", self.scene.texts.t(Key::FollowCardYou)));
+                let news = match self.outside(server) {
+                    Some(outside) => outside.note.map(|note| ("soft-text outlined-text", note)),
+                    None => self.note_words(server, island),
+                };
+                for (class, words) in you.into_iter().chain(news) {
+                    layer.groups.extend(self.note(server.id, class, &words).map(Into::into));
+                }
+            }
+        }
+        layer
+    }
 
+    /// It follows the server's other words, or else stands on the other side of the disc.
+    fn note(&mut self, server: ServerId, class: &'static str, words: &str) -> Option<Group> {
         let size = self.small_type();
-        let offset = card.height() / 2.0 + size * 0.8;
-        let places =
-            [offset, -offset].map(|y| Area::around(card.middle().moved(0.0, y), text::width(&words, size), size));
-        let area = self.taken.take(places)?;
-        let mut note = Group::new("note", "server-note");
-        note.text(class, point(0.0, area.middle().y - card.middle().y), size, Anchor::Middle, &words);
+        let disc = self.layout.server(server)?;
+        let island = self.layout.island_of(server)?.area;
+        let width = text::width(words, size);
+        let centres = Area::around(island.middle(), island.width() - width, island.height() - size);
+
+        let outwards = if self.layout.has_words_above(server) { -1.0 } else { 1.0 };
+        let distances =
+            (0..=(self.layout.lines + 1) * 3).map(|step| disc.height() / 2.0 + self.size * (0.95 + step as f64 * 0.4));
+        let offsets = [outwards, -outwards].into_iter().flat_map(|side| distances.clone().map(move |y| y * side));
+        let area = self
+            .taken
+            .take(offsets.map(|y| Area::around(centres.nearest(disc.middle().moved(0.0, y)), width, size * 1.1)))?;
+
+        let mut note = Group::new(format!("{server}-{words}"), "server-note").class(AT_ONCE).at(area.middle());
+        note.text(class, Point::default(), size, Anchor::Middle, words);
         Some(note)
     }
 
     fn note_words(&self, server: &ServerView, island: &Island<'_>) -> Option<(&'static str, String)> {
-        let t = self.scene.texts;
-        let dropped =
-            || Some(t.fill(Key::ServerDropped, &[("write", &self.transaction(&self.dropped(server)?.transaction))]));
-        let given_up = || self.is_given_up(server).then(|| t.t(Key::ServerGivenUp));
+        let given_up = || self.is_given_up(server).then(|| self.scene.texts.t(Key::ServerGivenUp));
         let alarm = self
             .timeout(server)
             .or_else(given_up)
-            .or_else(dropped)
             .or_else(|| self.slow_disk(server))
             .or_else(|| self.old_epoch(server, island));
-        let class = if alarm.is_some() { "alarm-text outlined-text" } else { "bold-text outlined-text" };
-        let words = alarm
-            .or_else(|| self.promise(server))
-            .or_else(|| self.open_write(server))
-            .or_else(|| self.work(server))
-            .or_else(|| self.news(server))?;
-        Some((class, words))
+        if let Some(alarm) = alarm {
+            return Some(("alarm-text outlined-text", alarm));
+        }
+
+        let of_disk = if self.regions.logs.is_none() { self.disk_note(server) } else { None };
+        of_disk.or_else(|| Some(("bold-text outlined-text", self.work(server).or_else(|| self.news(server))?)))
     }
 
-    /// What the arc on the card counts down to.
+    /// What the logs would show.
+    fn disk_note(&self, server: &ServerView) -> Option<(&'static str, String)> {
+        if let Some(dropped) = self.dropped(server) {
+            let write = self.transaction(&dropped.transaction);
+            return Some(("alarm-text outlined-text", self.scene.texts.fill(Key::ServerDropped, &[("write", &write)])));
+        }
+
+        let words = self.promise(server).or_else(|| self.open_write(server)).or_else(|| self.repair(server))?;
+        Some(("bold-text outlined-text", words))
+    }
+
+    /// What the arc around the disc counts down to.
     fn timeout(&self, server: &ServerView) -> Option<String> {
         let key = match timer_arc::running(server, self.scene.view.at)? {
             (_, left) if left >= timer_arc::URGENT => return None,
@@ -86,15 +119,16 @@ impl Canvas<'_> {
         (millis > 0).then(|| self.scene.texts.fill(Key::ServerSlowDisk, &[("n", &millis)]))
     }
 
-    /// An epoch that a server has promised, but not entered.
-    fn promise(&self, server: &ServerView) -> Option<String> {
-        let is_open = server.protocol.is_none() && server.accepted > server.current;
+    /// An epoch that a server has promised, but not entered. The rules of a recovery need every promise.
+    pub(super) fn promise(&self, server: &ServerView) -> Option<String> {
+        let is_open =
+            server.protocol.is_none() && (server.accepted > server.current || self.topic() == Some(Topic::Recovery));
         is_open.then(|| self.scene.texts.fill(Key::ServerPromised, &[("n", &server.accepted)]))
     }
 
-    /// What a card without room for its log would show as a dashed entry. Under load, that would only flicker.
+    /// What the logs would show as a dashed entry. Under load, that would only flicker.
     fn open_write(&self, server: &ServerView) -> Option<String> {
-        let is_told = self.marks.is_scripted && self.layout.detail < Detail::Log && self.epoch_word().is_some();
+        let is_told = self.marks.is_scripted && self.epoch_word().is_some();
         let cell = server
             .log
             .last()
@@ -137,21 +171,24 @@ impl Canvas<'_> {
             return Some(self.scene.texts.t(Key::ServerHasLed));
         }
 
-        let key = self.scene.recent.iter().rev().find_map(|entry| match &*entry.what {
-            TraceEvent::Note { what: ProtocolEvent::SyncPlanned { learner, kind, sent, .. }, .. }
-                if *learner == server.id && server.serving =>
-            {
-                match kind {
-                    SyncKind::Diff => (*sent > 0).then_some(Key::ServerCaughtUp),
-                    SyncKind::Trunc => Some(Key::ServerTruncated),
-                    SyncKind::Snap => Some(Key::ServerGotSnapshot),
-                }
-            }
-            TraceEvent::Started { server: started } if *started == server.id && entry.at.0 > 0 => {
-                Some(Key::ServerStarted)
-            }
+        let starts = |entry: &Entry| matches!(*entry.what, TraceEvent::Started { server: id } if id == server.id && entry.at.0 > 0);
+        let has_started = server.state != DisplayState::Down && self.scene.recent.iter().any(starts);
+        has_started.then(|| self.scene.texts.t(Key::ServerStarted))
+    }
+
+    /// How its log has just been brought up to date.
+    pub(super) fn repair(&self, server: &ServerView) -> Option<String> {
+        let (kind, sent) = events::notes(self.scene.recent).find_map(|(_, note)| match note {
+            ProtocolEvent::SyncPlanned { learner, kind, sent, .. } if *learner == server.id => Some((*kind, *sent)),
             _ => None,
         })?;
-        (server.state != DisplayState::Down).then(|| self.scene.texts.t(key))
+
+        let key = match kind {
+            SyncKind::Diff if sent == 0 => return None,
+            SyncKind::Diff => Key::ServerCaughtUp,
+            SyncKind::Trunc => Key::ServerTruncated,
+            SyncKind::Snap => Key::ServerGotSnapshot,
+        };
+        server.serving.then(|| self.scene.texts.t(key))
     }
 }

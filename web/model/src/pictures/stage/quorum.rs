@@ -1,20 +1,24 @@
-//! The meter of an island: the votes or acknowledgements that have arrived, and how many are needed.
+//! The counts: the votes or acknowledgements that have arrived, and how many are needed.
 
 use super::holdings::find;
 use super::islands::{Island, is_established};
 use super::{Canvas, LOOK_BACK};
-use crate::action::View;
+use crate::drawing::glide::AT_ONCE;
 use crate::drawing::{Anchor, Group, parts, point, text};
+use crate::follow::Presentation;
+use crate::follow::reaction::Consequence;
 use crate::geometry::Area;
+use crate::pictures::colours::epoch_class;
 use crate::pictures::quorum_rule::QuorumRule;
 use crate::texts::Key;
 use crate::texts::protocols;
+use zebu_core::collections::order;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::Command;
 use zebu_core::typed::trace::TraceEvent;
 use zebu_core::typed::view::protocol::StepKind;
-use zebu_core::typed::view::{ConfigView, DisplayState, MembersView, ServerView};
+use zebu_core::typed::view::{ConfigView, DisplayState, MembersView, Place, ServerView};
 
 struct Tally {
     kind: Counted,
@@ -22,7 +26,10 @@ struct Tally {
     about: String,
     names: Vec<String>,
     need: usize,
-    slots: usize,
+
+    /// The server that counts, and the entry that it counts for.
+    counter: Option<ServerId>,
+    zxid: Option<Zxid>,
 }
 
 /// What a tally counts, and how that stands.
@@ -65,71 +72,106 @@ impl Counted {
 impl Tally {
     fn new(kind: Counted, about: String, by: &[ServerId], counter: &ServerView, island: &Island<'_>) -> Tally {
         let names = by.iter().filter(|id| island.voters.contains(id)).map(ToString::to_string).collect();
-        Tally { kind, about, names, need: counter.quorum, slots: island.voters.len().max(counter.quorum) }
+        Tally { kind, about, names, need: counter.quorum, counter: Some(counter.id), zxid: None }
     }
 
     fn among(kind: Counted, by: &[ServerId], config: &ConfigView) -> Tally {
         let names = by.iter().filter(|id| config.voters.contains(id)).map(ToString::to_string).collect();
-        Tally { kind, about: String::new(), names, need: config.quorum, slots: config.voters.len() }
+        Tally { kind, about: String::new(), names, need: config.quorum, counter: None, zxid: None }
     }
 }
 
 impl Canvas<'_> {
+    /// The counts of an island, where no logs are shown.
     pub(super) fn quorum(&mut self, island: &Island<'_>, row: Area) -> Group {
-        let tallies = match island.leader {
-            Some(leader) if !leader.outstanding.is_empty() && self.scene.is_asking => Vec::new(),
-            Some(leader) if !leader.outstanding.is_empty() => self.acknowledgements(leader, island),
-            Some(leader) => self.last_decision(leader, island).into_iter().collect(),
-            None => votes(island, &self.rule).or_else(|| raft_votes(island)).into_iter().collect(),
-        };
-
+        let tallies = self.tallies(island);
         let mut group = Group::new("quorum", "quorum");
         let width = row.width() / tallies.len() as f64;
         for (index, tally) in tallies.iter().enumerate() {
             let area = Area::new(row.left + width * index as f64, row.top, width, row.height());
-            group.add(self.tally(index, tally, area));
+            group.add(self.tally(index, tally, area, self.small_type(), None));
         }
         group
     }
 
-    /// The meter with its words. A narrow island has room for only one of them.
-    fn tally(&mut self, index: usize, tally: &Tally, area: Area) -> Group {
-        let (size, about) = (self.small_type(), text::fit(&tally.about, 1.0, 8.0));
-        let [long, short] = tally.kind.keys().map(|key| {
-            let values: [(&str, &dyn std::fmt::Display); 3] =
-                [("have", &tally.names.len()), ("need", &tally.need), ("about", &about)];
-            self.scene.texts.fill(key, &values)
-        });
-        let needs = self.scene.texts.fill(Key::QuorumNeeds, &[("need", &tally.need)]);
-        let meter = parts::meter_width(tally.slots, size) + size * 0.5;
-        let choices = [
-            (meter, &long, self.size),
-            (meter, &long, size),
-            (meter, &short, size),
-            (meter, if tally.names.len() < tally.need { &needs } else { &short }, size),
-            (0.0, &long, size),
-            (0.0, &short, size),
-        ];
-        let whole = |(meter, words, size): &(f64, &String, f64)| meter + text::width(words, *size);
-        let mut truthful = choices.iter().filter(|(meter, ..)| *meter == 0.0 || self.rule.0.is_none());
-        let Some(choice) = truthful.find(|choice| whole(choice) <= area.width()) else {
-            return Group::new(index, "");
+    /// The counts of all islands below the logs. ACKs stand at the column of their entry.
+    pub(super) fn counts(&mut self, islands: &[Island<'_>], mut area: Area, rows: usize) -> Group {
+        let mut islands: Vec<_> = islands.iter().filter(|island| self.is_counting(island)).collect();
+        let waits = |island: &Island<'_>| island.leader.is_some_and(|leader| !leader.outstanding.is_empty());
+        order::sort_by_key(&mut islands, |island| (!waits(island), !island.has_quorum(&self.rule)));
+        let all = islands.iter().map(|island| self.tallies(island)).filter(|tallies| !tallies.is_empty());
+
+        let height = area.height() / rows as f64;
+        let mut group = Group::new("quorum", "quorum");
+        for tallies in all.take(rows).collect::<Vec<_>>() {
+            let row = area.take_top(height);
+            let width = row.width() / tallies.len() as f64;
+            for (index, tally) in tallies.iter().enumerate() {
+                let room = Area::new(row.left + width * index as f64, row.top, width, height);
+                let column = tally.zxid.and_then(|zxid| self.entry_places.get(&(tally.counter?, zxid))).map(|at| at.x);
+                let drawn = self.tally(group.groups.len(), tally, room, self.side_type(), column);
+                group.add(drawn.class(tally.zxid.map_or("in-ink", |zxid| epoch_class(zxid.epoch()))));
+            }
+        }
+        group
+    }
+
+    fn tallies(&self, island: &Island<'_>) -> Vec<Tally> {
+        let followed = self.reaction().map(|reaction| reaction.place);
+        match island.leader {
+            Some(leader) if !leader.outstanding.is_empty() && self.scene.is_asking => Vec::new(),
+            Some(leader) if !leader.outstanding.is_empty() => self.acknowledgements(leader, island),
+            Some(leader) => self.last_decision(leader, island).into_iter().collect(),
+            None => votes(island, &self.rule, followed).or_else(|| raft_votes(island)).into_iter().collect(),
+        }
+    }
+
+    /// The meter with its words, as near to a column as they allow. Little room has only the words.
+    fn tally(&mut self, index: usize, tally: &Tally, area: Area, size: f64, column: Option<f64>) -> Group {
+        let mut group = Group::new(index, AT_ONCE);
+        let [long, short, needs] = self.tally_words(tally);
+        let slots = tally.need.max(tally.names.len());
+        let meter = parts::meter_width(slots, size) + size * 0.5;
+
+        // With weights, the number of answers doesn't tell whether they are enough.
+        let choices = [(meter, &long), (meter, &short), (meter, &needs), (0.0, &long), (0.0, &short)];
+        let mut truthful = choices.into_iter().filter(|(meter, _)| *meter == 0.0 || self.rule.0.is_none());
+        let Some((meter, words)) = truthful.find(|(meter, words)| meter + text::width(words, size) <= area.width())
+        else {
+            return group;
         };
 
-        let (meter, words, words_size) = *choice;
-        let start = point(area.left + (area.width() - whole(choice)).min(size), area.middle().y);
-        let mut group = Group::new(index, "").at(start).label(long.clone());
+        let length = text::width(words, size);
+        let wanted = column.map_or(area.left + size * 0.5, |x| x - meter / 2.0 + size * 0.5);
+        let before_words = wanted.min(area.right - meter - length).max(area.left);
+        let after_words = wanted.max(area.left + length + size * 0.4).min(area.right - meter + size * 0.4);
+        let (left, words_left) = match (before_words - wanted).abs() <= (after_words - wanted).abs() {
+            true => (before_words, before_words + meter),
+            false => (after_words, after_words - length - size * 0.4),
+        };
+
+        let y = area.middle().y;
         if meter > 0.0 {
-            group.add(parts::meter("meter", &tally.names, tally.need, tally.slots, size));
+            group.add(parts::meter("meter", &tally.names, tally.need, slots, size).at(point(left, y)));
         }
         let class = match tally.kind {
             Counted::Committed | Counted::Elected | Counted::Established => "good-text",
             Counted::CommittedEarly => "alarm-text",
             _ => "bold-text",
         };
-        group.text(class, point(meter, 0.0), words_size, Anchor::Start, words);
-        self.taken.area(Area::new(start.x, start.y - size * 0.7, whole(choice), size * 1.4));
-        group
+        group.text(class, point(words_left, y), size, Anchor::Start, words);
+        self.taken.area(Area::new(left.min(words_left), y - size * 0.7, meter + length, size * 1.4));
+        group.label(long.clone())
+    }
+
+    /// From the longest to the shortest.
+    fn tally_words(&self, tally: &Tally) -> [String; 3] {
+        let [long, short] = tally.kind.keys();
+        let shortest = if tally.names.len() < tally.need { Key::QuorumNeeds } else { short };
+        let about = text::fit(&tally.about, 1.0, 8.0);
+        [long, short, shortest].map(|key| {
+            self.scene.texts.fill(key, &[("have", &tally.names.len()), ("need", &tally.need), ("about", &about)])
+        })
     }
 
     /// Of the oldest open write. During a reconfiguration the old and the new voters are counted separately.
@@ -143,16 +185,27 @@ impl Canvas<'_> {
             ];
         }
 
+        // The student decides with the ACK that has just arrived.
+        let mut by = by.clone();
+        if let Some((followed, Presentation::Asking)) = self.scene.focus.shown
+            && let Consequence::CountsAck { zxid: acknowledged, by: sender, .. } = followed.reaction.change
+            && acknowledged == *zxid
+        {
+            by.push(sender);
+        }
+
         let about = find(leader, *zxid).map_or_else(|| zxid.to_string(), |cell| self.transaction(&cell.transaction));
         let (kind, about) = match self.epoch_word() {
             None if by.len() >= leader.quorum => (Counted::EnoughReplies, leader.id.to_string()),
             None => (Counted::Replies, leader.id.to_string()),
-            Some(_) if self.rule.is_met(by, leader.quorum) || zxid.epoch() < leader.epoch => (Counted::HeldBack, about),
+            Some(_) if self.rule.is_met(&by, leader.quorum) || zxid.epoch() < leader.epoch => {
+                (Counted::HeldBack, about)
+            }
             Some(_) => (Counted::Acks, about),
         };
-        let tally = Tally::new(kind, about, by, leader, island);
-        let needs_all = View::Participants.suits(self.scene.world.spec().protocol);
-        vec![Tally { slots: if needs_all { tally.need } else { tally.slots }, ..tally }]
+        let tally = Tally::new(kind, about, &by, leader, island);
+
+        vec![Tally { zxid: Some(*zxid), ..tally }]
     }
 
     fn write(&self, leader: &ServerView, zxid: Zxid) -> Option<String> {
@@ -164,13 +217,16 @@ impl Canvas<'_> {
     fn last_decision(&self, leader: &ServerView, island: &Island<'_>) -> Option<Tally> {
         let events = self.scene.events.iter().rev().take(LOOK_BACK).map(|entry| &*entry.what);
         let mut events = events.take_while(|event| !cuts_off(event, leader.id));
+        let mut entry = None;
         let (kind, about, by) = events.find_map(|event| match event {
             TraceEvent::Note { server, what } if *server == leader.id => match what {
                 ProtocolEvent::Elected { voters, .. } => {
                     Some((Counted::Elected, leader.id.to_string(), voters.clone()))
                 }
                 ProtocolEvent::Committed { zxid } if is_established(leader) && zxid.epoch() == leader.epoch => {
-                    Some((Counted::Committed, self.write(leader, *zxid)?, self.acknowledged_by(leader.id, *zxid)))
+                    let write = self.write(leader, *zxid)?;
+                    entry = Some(*zxid);
+                    Some((Counted::Committed, write, self.acknowledged_by(leader.id, *zxid)))
                 }
                 _ => None,
             },
@@ -197,7 +253,8 @@ impl Canvas<'_> {
         };
         let is_short = kind == Counted::Committed && !self.rule.is_met(&by, leader.quorum);
         let kind = if is_short { Counted::CommittedEarly } else { kind };
-        (!by.is_empty() && by.iter().all(is_there)).then(|| Tally::new(kind, about, &by, leader, island))
+        (!by.is_empty() && by.iter().all(is_there))
+            .then(|| Tally { zxid: entry, ..Tally::new(kind, about, &by, leader, island) })
     }
 
     fn acknowledged_by(&self, leader: ServerId, wanted: Zxid) -> Vec<ServerId> {
@@ -223,13 +280,15 @@ fn cuts_off(event: &TraceEvent, leader: ServerId) -> bool {
     matches!(event, TraceEvent::Command { command: Command::Cut { from, to, .. } } if [*from, *to].contains(&leader))
 }
 
-/// The votes for the best candidate, as they have arrived at that candidate if it takes part.
-fn votes(island: &Island<'_>, rule: &QuorumRule) -> Option<Tally> {
+/// The votes for the best candidate, as they have arrived at that candidate if it takes part. A followed server comes first.
+fn votes(island: &Island<'_>, rule: &QuorumRule, followed: Option<Place>) -> Option<Tally> {
     let looking =
         island.servers.iter().filter(|server| server.state == DisplayState::Looking && !server.ballots.is_empty());
     let voting =
         looking.filter_map(|server| Some((*server, server.vote.filter(|vote| vote.leader != ServerId::NONE)?)));
-    let (counter, vote) = voting.max_by_key(|(server, vote)| (server.round, *vote, server.id == vote.leader))?;
+    let (counter, vote) = voting.max_by_key(|(server, vote)| {
+        (Some(Place::Server(server.id)) == followed, server.round, *vote, server.id == vote.leader)
+    })?;
 
     let by: Vec<ServerId> =
         counter.ballots.iter().filter(|(_, ballot)| *ballot == vote).map(|(voter, _)| *voter).collect();

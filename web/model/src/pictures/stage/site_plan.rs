@@ -18,8 +18,8 @@ pub(super) struct Grid {
     pub area: Area,
     pub columns: usize,
     pub type_size: f64,
-    /// In pixels: the size of a card, and the room beside it for crowns and notes.
-    pub card: (f64, f64),
+    /// In pixels: the size of a footprint, and the room beside it for crowns and notes.
+    pub footprint: (f64, f64),
     pub gap: f64,
     pub lists_routes: bool,
 }
@@ -59,7 +59,7 @@ impl Grid {
         })
     }
 
-    /// The centres of the cards, site by site. Each site takes the pattern with the fewest links behind cards.
+    /// The centres of the footprints, site by site. Each site takes the pattern with the fewest links behind footprints.
     pub fn centres(&self, plan: &SitePlan, sites: &[Vec<ServerId>]) -> Vec<Vec<Point>> {
         let rooms = sites.iter().zip(&plan.areas).map(|(ids, area)| (self.room(plan, *area, ids.len()), ids.len()));
         let mut chosen: Vec<Vec<Point>> = rooms.clone().map(|(room, count)| room.grid(count)).collect();
@@ -77,18 +77,18 @@ impl Grid {
         chosen
     }
 
-    /// The room for the centres of a site's cards.
+    /// The room for the centres of a site's footprints.
     pub fn room(&self, plan: &SitePlan, site: Area, count: usize) -> Room {
-        let (size, card) = (self.type_size, self.card);
+        let (size, footprint) = (self.type_size, self.footprint);
         let footer = ROW * if plan.lists_routes { 2.0 } else { 1.0 } + 0.3;
         let body = Area { top: site.top + NAME * size, bottom: site.bottom - footer * size, ..site };
-        let width = (body.width() - card.0 - size * 1.4).min(card.0 * count as f64 * 0.9);
-        Room { centres: Area::around(body.middle(), width, body.height() - card.1 - self.gap * 1.6), card }
+        let width = (body.width() - footprint.0 - size * 1.4).min(footprint.0 * count as f64 * 0.9);
+        Room { centres: Area::around(body.middle(), width, body.height() - footprint.1 - self.gap * 1.6), footprint }
     }
 
     fn hidden_links(&self, centres: &[Point]) -> usize {
         let hides = |at: &Point, a: &Point, b: &Point| {
-            at != a && at != b && Area::around(*at, self.card.0, self.card.1).is_crossed(*a, *b)
+            at != a && at != b && Area::around(*at, self.footprint.0, self.footprint.1).is_crossed(*a, *b)
         };
         let links = centres.iter().enumerate().flat_map(|(index, a)| centres[..index].iter().map(move |b| (a, b)));
         links.filter(|(a, b)| centres.iter().any(|at| hides(at, a, b))).count()

@@ -1,22 +1,20 @@
-//! The card of a real server that has no stream. It is sampled, or else unknown.
+//! The words of a real server that has no stream. It is sampled, or else unknown.
 
 use super::Canvas;
-use super::layout::Detail;
-use crate::drawing::{Anchor, Group, point, text};
-use crate::geometry::Area;
+use super::server::Line;
+use crate::drawing::text;
 use crate::live::{knowledge, wording as live};
 use crate::texts::Key;
 use zebu_core::stream::Presence;
 use zebu_core::typed::view::{DisplayState, ServerView};
 
-/// What such a card says.
+/// What is known of it.
 pub(super) struct Outside {
     pub role: String,
-    pub is_unknown: bool,
     /// The large line with its style class, and the small ones, of which the first that has room is drawn.
     main: (&'static str, String),
     small: Vec<String>,
-    /// The line beside the card.
+    /// The line after these.
     pub note: Option<String>,
 }
 
@@ -37,7 +35,6 @@ impl Canvas<'_> {
             Presence::Streamed | Presence::Down => None,
             Presence::Unknown(why) => Some(Outside {
                 role: t.t(Key::ServerUnknown),
-                is_unknown: true,
                 main: ("server-value", host().unwrap_or_else(|| "?".into())),
                 small: vec![t.t(live::unread_key(why))],
                 note: live::hearsay(t, mirror, server.id),
@@ -49,7 +46,7 @@ impl Canvas<'_> {
                         |host| format!("{host} · {}", t.t(Key::ServerSampled)),
                     ));
                 let (main, small) = self.sample_lines(server);
-                Some(Outside { role: self.sampled_role(server), is_unknown: false, main, small, note })
+                Some(Outside { role: self.sampled_role(server), main, small, note })
             }
         }
     }
@@ -81,23 +78,11 @@ impl Canvas<'_> {
         ((if sample.is_behind { "alarm-text" } else { "server-value" }, format!("zxid {}", sample.zxid)), small)
     }
 
-    /// The rows below the heading.
-    pub(super) fn outside_rows(&self, card: &mut Group, outside: &Outside, frame: Area) {
-        let (small, room) = (self.small_type(), frame.width() - self.size * 0.6);
-        if self.layout.detail >= Detail::Value {
-            let (class, words) = &outside.main;
-            let size = (room / text::width(words, 1.0)).min(self.size * 1.1).max(small);
-            card.text(
-                class,
-                point(0.0, frame.top + self.size * 2.65),
-                size,
-                Anchor::Middle,
-                &text::fit(words, size, room),
-            );
-        }
-        if self.layout.detail == Detail::Log && !outside.small.is_empty() {
-            let words = text::first_fitting(&outside.small.iter().map(String::as_str).collect::<Vec<_>>(), small, room);
-            card.text("soft-text", point(0.0, frame.bottom - self.size * 1.1), small, Anchor::Middle, &words);
-        }
+    /// The lines beside its disc.
+    pub(super) fn outside_lines(&self, outside: Outside) -> Vec<Line> {
+        let (class, main) = outside.main;
+        let small: Vec<&str> = outside.small.iter().map(String::as_str).collect();
+        let small = text::first_fitting(&small, self.small_type(), self.room_for_words());
+        vec![(outside.role, "server-role"), (main, class), (small, "soft-text")]
     }
 }

@@ -6,7 +6,7 @@ mod clients;
 mod details;
 mod heading;
 mod layout;
-mod names;
+pub(super) mod names;
 mod overview;
 mod panel;
 pub(super) mod recipes;

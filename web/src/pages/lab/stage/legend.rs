@@ -61,17 +61,17 @@ fn sample(name: &str) -> Drawing {
         "committed" => sign.add(entry(EntryState::Committed, "A")),
         "discarded" => sign.add(entry(EntryState::Discarded, "A")),
         "meter" => sign.add(parts::meter("", &[String::new()], 2, 3, 9.0).at(ends[0])),
-        "request" => sign.rect("timer-left", frame, 10.0),
-        "reply" | "lost" => sign.rect("entry-box", frame, 10.0),
+        "request" => sign.circle("timer-left", middle, 8.0),
+        "reply" | "lost" => sign.circle("entry-box", middle, 8.0),
         "heartbeat" => sign.circle("timer-left", middle, 3.5),
         "znode" => sign.rect("znode-box", frame, 3.0),
         "tie-owns" | "tie-watch" | "tie-notified" => sign.line("tie-line", &ends),
-        "lit" => sign.rect("server-halo", frame, 6.0),
+        "lit" => sign.circle("server-halo", middle, 11.0),
         "client" => {
             sign.circle("client-face", middle, 11.0);
             sign.text("client-name", middle, 13.0, Anchor::Middle, "A");
         }
-        _ => sign.rect("server-frame", frame, 5.0),
+        _ => sign.circle("server-frame", middle, 11.0),
     }
     if matches!(name, "cut" | "one-way" | "down" | "lost") {
         parts::cross(&mut sign, "alarm-line", middle, 5.0);

@@ -1,4 +1,4 @@
-//! The stage and its gestures. Messages are not here: a painter moves them inside the group `packets` in every frame.
+//! The stage and its gestures.
 
 pub mod lasso;
 pub mod legend;
@@ -7,6 +7,7 @@ pub mod spacetime;
 mod write_form;
 
 use crate::widgets::context::{Lab, use_lab};
+use crate::widgets::picture::SharedPlayhead;
 use crate::widgets::picture::{Picture, with_messages};
 use gloo_events::{EventListener, EventListenerOptions};
 use std::cell::RefCell;
@@ -25,12 +26,11 @@ pub struct Props {
     pub clients: Vec<MovableClient>,
     /// As for a [`Picture`].
     pub glides: bool,
-    /// The group that the painter fills.
-    pub packets: NodeRef,
+    pub playhead: SharedPlayhead,
 }
 
 #[component]
-pub fn Stage(Props { stage, clients, glides, packets }: &Props) -> Html {
+pub fn Stage(Props { stage, clients, glides, playhead }: &Props) -> Html {
     let Lab { texts, send } = use_lab();
     let (surface, redraw) = (use_node_ref(), use_force_update());
     let gesture = use_mut_ref(|| None::<Gesture>);
@@ -74,7 +74,7 @@ pub fn Stage(Props { stage, clients, glides, packets }: &Props) -> Html {
     html! {
         <div class="stage-surface" ref={surface} onpointerdown={&on_pointer} onpointermove={&on_pointer}
             onpointerup={&on_pointer} onpointercancel={&on_pointer}>
-            { with_messages(stage, *glides, packets.clone()) }
+            { with_messages(stage, *glides, playhead.clone()) }
             if let Some(drawing) = preview { <Picture {drawing}/> }
         </div>
     }

@@ -12,7 +12,7 @@ use zebu_core::typed::step::StepValue;
 use zebu_core::typed::view::{LogCell, ServerView};
 
 /// The most columns, and the most of them for entries that Raft has removed.
-const MAX_COLUMNS: usize = 12;
+pub const MAX_COLUMNS: usize = 12;
 const MAX_REMOVED: usize = 3;
 
 /// What the entries of a column have in common.
@@ -56,7 +56,7 @@ impl Column {
 }
 
 /// The newest columns, oldest first.
-pub fn columns(scene: &Scene<'_>) -> Vec<Column> {
+pub fn columns(scene: &Scene<'_>, with_sessions: bool) -> Vec<Column> {
     let positions = if is_raft(scene) { indexes(scene) } else { zxids(scene) };
     let column = |position| {
         let cells = scene.view.servers.iter().filter_map(|server| Some((server.id, cell(scene, server, position)?)));
@@ -65,17 +65,17 @@ pub fn columns(scene: &Scene<'_>) -> Vec<Column> {
     let mut columns: Vec<Column> =
         positions.into_iter().map(column).filter(|column| !column.cells.is_empty()).collect();
 
-    if let Some(first) = columns.iter().position(|column| !is_settled_session(scene, column)) {
+    if let Some(first) = columns.iter().position(|column| with_sessions || !is_settled_session(scene, column)) {
         columns.drain(..first);
     }
     columns
 }
 
-/// A session that every server has tells nothing, unless a lesson or the user asks for it.
+/// A session that every server has tells nothing, unless a lesson asks for it.
 fn is_settled_session(scene: &Scene<'_>, column: &Column) -> bool {
     let is_settled = |server: &ServerView| {
         let entry = column.cell(server.id).and_then(|cell| find(server, cell.zxid));
-        let is_shown = |entry: &LogCell| scene.options.details || scene.highlight.zxids.contains(&entry.zxid);
+        let is_shown = |entry: &LogCell| scene.highlight.zxids.contains(&entry.zxid);
         entry.is_some_and(|entry| entry.transaction.is_session() && !is_shown(entry))
     };
     scene.view.servers.iter().all(is_settled)

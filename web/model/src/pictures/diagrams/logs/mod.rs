@@ -1,6 +1,6 @@
 //! The logs of all servers in one grid, with what was just sent, cut or replaced.
 
-mod grid;
+pub(in crate::pictures) mod grid;
 mod repair;
 
 pub(super) use grid::{content, find};
@@ -31,7 +31,7 @@ const MAX_STRETCH: f64 = 2.2;
 type Placed = [(Column, Area)];
 
 pub fn draw(scene: &Scene<'_>) -> Group {
-    let (servers, columns) = (&scene.view.servers, grid::columns(scene));
+    let (servers, columns) = (&scene.view.servers, grid::columns(scene, scene.options.details));
     if columns.is_empty() {
         return roster::empty(scene, View::Logs, &scene.texts.t(Key::LogsNone));
     }
@@ -204,7 +204,7 @@ fn joint_members(leader: &ServerView) -> Option<[&ConfigView; 2]> {
 }
 
 /// The outline of a status, its style class, and the key of its meaning.
-fn look(status: Status) -> (EntryState, &'static str, Key) {
+pub(in crate::pictures) fn look(status: Status) -> (EntryState, &'static str, Key) {
     match status {
         Status::Applied => (EntryState::Committed, "", Key::LogsApplied),
         Status::Committed => (EntryState::Proposed, "log-unapplied", Key::LogsUnapplied),

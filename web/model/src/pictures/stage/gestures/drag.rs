@@ -47,8 +47,7 @@ impl Piece {
             Landing::Joins(server, others) => moves::move_server(server, others, &all),
             Landing::Connects(client, server) => vec![moves::move_client(client, server)],
             Landing::Shifts(server) => {
-                let (width, height) = stage.layout.size;
-                return vec![Action::View(ViewAction::Move(server, (at.x / width, at.y / height)))];
+                return vec![Action::View(ViewAction::Move(server, stage.layout.shares_of(at)))];
             }
         };
         commands.into_iter().map(Action::Command).collect()

@@ -7,16 +7,16 @@ mod tests;
 
 use super::Stage;
 use super::islands::is_cut;
-use super::layout::{ClientPlace, IslandPlace, Layout};
+use super::layout::{IslandPlace, Layout};
+use super::traffic::Traffic;
 use crate::action::{Action, Target, View};
 use crate::drawing::{Anchor, Drawing, Group, parts, point, text};
 use crate::geometry::{Area, Point};
 use crate::pictures::Scene;
+use crate::pictures::stage::client_places::ClientPlace;
 use crate::texts::Key;
 use sale::Seat;
-pub use sale::messages;
 use std::rc::Rc;
-use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
 use zebu_core::typed::view::{ClientView, DisplayState, Place, ServerView};
 
@@ -39,14 +39,13 @@ pub fn stage(scene: &Scene<'_>) -> Stage {
     }
 
     let layout = places::layout(scene);
+    let message_type = (layout.type_size * 0.85).max(scene.smallest_type);
     let root = Cinema { scene, layout: &layout, size: layout.type_size }.draw();
     Stage {
         drawing: Drawing { size: scene.size, root: Rc::new(root) },
-        taken: Rc::new(layout.taken()),
-        lit: BTreeMap::new(),
+        traffic: Rc::new(Traffic::worded(&layout, message_type, sale::messages(scene.view, scene.texts))),
         has_controls: true,
-        shows_zxids: false,
-        message_type: (layout.type_size * 0.85).max(scene.smallest_type),
+
         open_links: Vec::new(),
         layout: Rc::new(layout),
     }

@@ -3,7 +3,8 @@
 use crate::drawing::point;
 use crate::geometry::Area;
 use crate::pictures::Scene;
-use crate::pictures::stage::layout::{ClientPlace, Detail, IslandPlace, Layout};
+use crate::pictures::stage::client_places::ClientPlace;
+use crate::pictures::stage::layout::{IslandPlace, Layout};
 use crate::pictures::stage::{home, islands};
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
@@ -42,16 +43,8 @@ pub fn layout(scene: &Scene<'_>) -> Layout {
     }
 
     let clients = customers(scene, &servers, top + (BODY - 3.2) * size, size);
-    Layout {
-        detours: Default::default(),
-        size: scene.size,
-        type_size: size,
-        detail: Detail::Value,
-        islands,
-        sites: Default::default(),
-        servers,
-        clients,
-    }
+    let whole = Area::new(0.0, 0.0, scene.size.0, scene.size.1);
+    Layout { islands, servers, clients, ..Layout::new(scene.size, whole, size) }
 }
 
 /// Each stands below its server. If two would share a place, all stand side by side.
@@ -68,7 +61,7 @@ fn customers(scene: &Scene<'_>, servers: &[(ServerId, Area)], y: f64, size: f64)
     let places = wanted.iter().enumerate().map(|(index, (id, x))| {
         let in_row = centre + (index as f64 - (wanted.len() - 1) as f64 / 2.0) * width;
         let at = point(if is_crowded { in_row } else { *x }, y);
-        ClientPlace { id: *id, area: Area::around(at, size * 2.4, size * 2.4), at, has_words: false }
+        ClientPlace { id: *id, area: Area::around(at, size * 2.4, size * 2.4), at, words: None }
     });
     places.collect()
 }

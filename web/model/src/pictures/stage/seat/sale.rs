@@ -1,7 +1,6 @@
 //! Reads a run as the sale of a seat. The seat is a znode, and a customer buys it by writing their letter into its first
 //! version.
 
-use crate::pictures::labelled::Labelled;
 use crate::texts::seat::{SEAT, is_about_seat};
 use crate::texts::{Key, Texts};
 use zebu_core::error::ZkError;
@@ -60,10 +59,10 @@ pub fn status(customer: &ClientView) -> Option<Key> {
     (is_about_seat(request, Operation::Get) && is_own).then_some(Key::SeatYours)
 }
 
-/// The messages in everyday words. Those that aren't about the seat are as small as heartbeats.
-pub fn messages(flights: &[Flight], view: &WorldView, texts: &Texts) -> Vec<Labelled> {
-    let plain = |flight: &Flight| Labelled::plain(flight, message_key(&flight.message, view).map(|key| texts.t(key)));
-    flights.iter().filter(|flight| !flight.message.is_heartbeat).map(plain).collect()
+/// The messages in everyday words. Those that aren't about the seat have none.
+pub fn messages<'a>(view: &'a WorldView, texts: &Texts) -> Vec<(&'a Flight, Option<String>)> {
+    let flights = view.flights.iter().filter(|flight| !flight.message.is_heartbeat);
+    flights.map(|flight| (flight, message_key(&flight.message, view).map(|key| texts.t(key)))).collect()
 }
 
 fn message_key(message: &Message, view: &WorldView) -> Option<Key> {

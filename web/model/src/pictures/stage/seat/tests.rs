@@ -30,8 +30,8 @@ fn the_messages_of_a_sale_have_everyday_words() {
     let (mut state, mut seen) = (State::at_start_of("a-majority", Lang::En), Vec::new());
     while state.timeline().driver().outcome().is_none() {
         state.reduce(Action::Step);
-        for message in super::messages(state.playback.in_flight(), state.view(), &state.texts) {
-            if let Some(name) = message.name
+        for (_, words) in super::sale::messages(state.view(), &state.texts) {
+            if let Some(name) = words
                 && !seen.contains(&name)
             {
                 seen.push(name);

@@ -20,8 +20,8 @@ const MAX_DOTS: u32 = 8;
 impl Canvas<'_> {
     pub(in crate::pictures::stage) fn sites(&mut self, deployment: &Deployment, islands: &[Island<'_>]) -> Group {
         let mut layer = Group::new("sites", "");
-        let strength = |island: &&Island<'_>| (island.has_quorum(&self.rule), island.running_voters().len());
-        if let Some((island, place)) = islands.iter().max_by_key(strength).zip(self.layout.islands.first()) {
+
+        if let Some((island, place)) = self.strongest(islands).zip(self.layout.islands.first()) {
             layer.add(self.headline(island, place));
         }
 
@@ -32,29 +32,29 @@ impl Canvas<'_> {
             layer.add(self.site(deployment, index, *area));
         }
 
-        // The note of the card above a leader would cover its crown.
-        for card in islands.iter().filter_map(|island| self.layout.server(island.leader?.id)) {
-            self.taken.area(Area::around(point(card.middle().x, card.top), self.size, self.size * 2.4));
-        }
         layer
     }
 
-    /// The title of the strongest island. A meter of each write of the load would flicker, so it only shows a wait.
+    /// A count for each write of the load would flicker, so a deployment only counts while writes wait.
+    pub(in crate::pictures::stage) fn is_counting(&self, island: &Island<'_>) -> bool {
+        match self.obstacle {
+            Some(Obstacle::Election) => island.leader.is_none(),
+            Some(Obstacle::SlowDisks { .. } | Obstacle::SlowLinks { .. } | Obstacle::Acknowledgements { .. }) => {
+                island.leader.is_some_and(|leader| !leader.outstanding.is_empty())
+            }
+            Some(_) | None => self.deployment.is_none(),
+        }
+    }
+
+    /// The title of the strongest island.
     fn headline(&mut self, island: &Island<'_>, place: &IslandPlace) -> Group {
         let mut group = Group::new("title", "").class(island.epoch().map_or("e0", epoch_class));
         self.title(&mut group, island, place);
 
         let (size, area) = (self.size, place.area);
         let middle = Area::new(area.left + size * 17.0, area.top, area.width() - size * 32.0, METER * size);
-        let is_counting = match self.obstacle {
-            Some(Obstacle::Election) => island.leader.is_none(),
-            Some(Obstacle::SlowDisks { .. } | Obstacle::SlowLinks { .. } | Obstacle::Acknowledgements { .. }) => {
-                island.leader.is_some_and(|leader| !leader.outstanding.is_empty())
-            }
-            Some(_) | None => false,
-        };
         let rule = self.scene.texts.t(Key::SiteWeightedRule);
-        if is_counting {
+        if self.is_counting(island) && self.regions.logs.is_none() {
             group.add(self.quorum(island, middle));
         } else if self.rule.0.is_some() && text::width(&rule, self.small_type()) <= middle.width() {
             group.text("soft-text", middle.middle(), self.small_type(), Anchor::Middle, &rule);

@@ -1,7 +1,7 @@
 //! The stage of a deployment. Its servers stay in their sites, also during a partition.
 
 mod boxes;
-mod card;
 mod routes;
+mod server;
 #[cfg(test)]
 mod tests;

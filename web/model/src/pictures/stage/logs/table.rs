@@ -1,0 +1,99 @@
+//! Which entries have room in the logs, what they say, and where they stand. Constants are in type sizes.
+
+use crate::drawing::{point, text};
+use crate::geometry::Area;
+use crate::live::knowledge;
+use crate::pictures::diagrams::logs::grid;
+use crate::pictures::diagrams::logs::grid::Column;
+use crate::pictures::stage::Canvas;
+use zebu_core::id::ServerId;
+use zebu_core::typed::view::ServerView;
+
+/// The room after a server's number, for the remarks, and between two entries.
+const OLDER: f64 = 1.4;
+const REMARKS: f64 = 8.2;
+const GAP: f64 = 0.28;
+/// The least width of an entry, and that of one without a text.
+const ENTRY: f64 = 2.3;
+const BLANK: f64 = 0.8;
+
+pub(super) struct Table<'a> {
+    /// Each row reaches from the first to the last column.
+    pub rows: Vec<(&'a ServerView, Area)>,
+    /// Oldest first. Each reaches from the first to the last row.
+    pub columns: Vec<(Column, Area)>,
+    pub type_size: f64,
+}
+
+impl<'a> Table<'a> {
+    pub fn new(canvas: &Canvas<'a>, mut area: Area) -> Table<'a> {
+        let servers = &canvas.scene.view.servers;
+        let pitch = area.height() / servers.len() as f64;
+        let size = (pitch / 1.45).min(canvas.regions.type_size).max(canvas.scene.smallest_type);
+        let longest_id = servers.iter().map(|server| text::width(&server.id.to_string(), size)).fold(0.0, f64::max);
+        area.left += longest_id.min(size * 2.5) + size * OLDER;
+
+        let mut columns = worded_columns(canvas);
+        let room = area.width() - REMARKS * canvas.side_type();
+        while columns.len() > 1 && columns.iter().map(|column| (width(column) + GAP) * size).sum::<f64>() > room {
+            columns.remove(0);
+        }
+
+        let mut left = area.left;
+        let mut placed = Vec::new();
+        for column in columns {
+            let own = Area { left, right: left + width(&column) * size, ..area };
+            left = own.right + GAP * size;
+            placed.push((column, own));
+        }
+
+        area.right = left - GAP * size;
+        let rows = servers.iter().map(|server| (server, area.take_top(pitch))).collect();
+        Table { rows, columns: placed, type_size: size }
+    }
+
+    pub fn row(&self, id: ServerId) -> Option<Area> {
+        self.rows.iter().find(|(server, _)| server.id == id).map(|(_, row)| *row)
+    }
+
+    pub fn cell(&self, row: Area, column: Area) -> Area {
+        Area::around(point(column.middle().x, row.middle().y), column.width(), row.height() * 0.82)
+    }
+}
+
+/// Sessions would push the writes out of sight. So only the newest has its word, and one that all have is left out.
+fn worded_columns(canvas: &Canvas<'_>) -> Vec<Column> {
+    let scene = canvas.scene;
+    let shows_zxids = canvas.shows_zxids();
+    let mut columns = grid::columns(scene, shows_zxids);
+    let last = columns.len().saturating_sub(1);
+
+    for (index, column) in columns.iter_mut().enumerate() {
+        column.cells.retain(|(id, _)| knowledge::has_details(scene.mirror, *id));
+        let is_mixed = super::common_zxid(column).is_none();
+        for (_, cell) in &mut column.cells {
+            cell.content = match canvas.transaction_at(cell.zxid) {
+                _ if shows_zxids => cell.zxid.to_string(),
+                Some(transaction) if transaction.is_session() && index < last => String::new(),
+                Some(transaction) if is_mixed => format!("{} {}", cell.zxid, canvas.content(transaction)),
+                Some(transaction) => canvas.content(transaction),
+                None => cell.zxid.to_string(),
+            };
+        }
+    }
+
+    let is_settled = |column: &Column| column.cells.len() == scene.view.servers.len() && is_blank(column);
+    columns.retain(|column| !column.cells.is_empty() && !is_settled(column));
+    columns
+}
+
+fn is_blank(column: &Column) -> bool {
+    column.cells.iter().all(|(_, cell)| cell.content.is_empty())
+}
+
+fn width(column: &Column) -> f64 {
+    if is_blank(column) {
+        return BLANK;
+    }
+    column.cells.iter().map(|(_, cell)| text::width(&cell.content, 1.0) + 0.7).fold(ENTRY, f64::max)
+}

@@ -1,0 +1,145 @@
+//! Divides the picture among the parts of the stage. Constants are in type sizes.
+
+use crate::action::Parts;
+use crate::geometry::Area;
+use crate::live::knowledge;
+use crate::pictures::Scene;
+
+/// The heights of the phases, of a part's title, of the epochs above the logs, and of one count below them.
+const PHASES: f64 = 2.3;
+pub(super) const TITLE: f64 = 1.5;
+pub(super) const EPOCHS: f64 = 1.3;
+pub(super) const COUNT: f64 = 2.1;
+/// The least and the greatest height of a log.
+const LOG: (f64, f64) = (1.35, 2.2);
+/// The least height of the znodes, and that of two compared votes, which take their place.
+const ZNODES: f64 = 5.0;
+pub(super) const COMPARISON: f64 = 6.1;
+const RULES: f64 = 4.3;
+/// The least width for parts side by side, in the smallest type.
+const WIDE: f64 = 56.0;
+
+/// A part without room is missing. What it would have said then stands at the servers.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct Regions {
+    /// The type size of all parts but the servers.
+    pub type_size: f64,
+    pub is_wide: bool,
+    pub servers: Area,
+    pub phases: Option<Area>,
+    pub logs: Option<Area>,
+    pub znodes: Option<Area>,
+    pub rules: Option<Area>,
+}
+
+/// What the parts need.
+struct Needs {
+    parts: Parts,
+    servers: f64,
+    /// The height of the logs without their rows.
+    around_logs: f64,
+    znodes: f64,
+    has_sites: bool,
+}
+
+impl Regions {
+    pub fn new(scene: &Scene<'_>, has_sites: bool) -> Regions {
+        let (width, height) = scene.size;
+        let is_wide = width >= scene.smallest_type * WIDE && width >= height * 1.25;
+        let needs = Needs::new(scene, has_sites, is_wide);
+        let rules = if scene.options.follows { RULES } else { 0.0 };
+        let type_size = match is_wide {
+            true => {
+                scene.type_size(66.0, rules + PHASES + needs.around_logs + needs.servers * 1.55 + needs.znodes + 1.0)
+            }
+            false => scene.type_size(29.0, 42.0),
+        };
+
+        let servers = Area::new(0.0, 0.0, width, height).grown(-type_size * 0.35);
+        let mut regions = Regions { type_size, is_wide, servers, phases: None, logs: None, znodes: None, rules: None };
+        if scene.options.follows {
+            regions.rules = Some(regions.servers.take_bottom(rules * type_size));
+        }
+
+        if is_wide {
+            regions.place_beside(&needs);
+        } else {
+            regions.stack(&needs);
+        }
+        regions
+    }
+
+    fn place_beside(&mut self, needs: &Needs) {
+        let size = self.type_size;
+        let width = if needs.has_sites { size * 22.0 } else { self.servers.width() * 0.44 };
+        let mut side =
+            Area { left: self.servers.right - width, right: self.servers.right - size * 0.5, ..self.servers };
+
+        let mut spare = side.height() / size;
+        let parts = needs.fitting(&mut spare);
+        if !parts.logs && !parts.znodes {
+            self.phases = parts.phases.then(|| self.servers.take_top(PHASES * size));
+            return;
+        }
+
+        self.servers.right = side.left - size * 1.2;
+        self.phases = parts.phases.then(|| side.take_top(PHASES * size));
+        let for_logs = if parts.znodes { spare * 0.65 } else { spare };
+        self.logs = parts.logs.then(|| side.take_top(needs.logs(for_logs) * size));
+        self.znodes = parts.znodes.then_some(side);
+    }
+
+    fn stack(&mut self, needs: &Needs) {
+        let size = self.type_size;
+        let for_servers = if needs.has_sites { 32.0 } else { (10.0 + needs.servers * 2.2).min(23.0) };
+        let mut spare = self.servers.height() / size - for_servers;
+        let parts = needs.fitting(&mut spare);
+
+        self.phases = parts.phases.then(|| self.servers.take_top(PHASES * size));
+        self.znodes = parts.znodes.then(|| self.servers.take_bottom((needs.znodes + spare * 0.15) * size));
+        self.logs = parts.logs.then(|| self.servers.take_bottom(needs.logs(spare * 0.3) * size));
+    }
+}
+
+impl Needs {
+    fn new(scene: &Scene<'_>, has_sites: bool, is_wide: bool) -> Needs {
+        let servers = &scene.view.servers;
+        let is_known = servers.iter().any(|server| knowledge::has_details(scene.mirror, server.id));
+        let mut parts = if is_known { scene.options.parts } else { Parts::NONE };
+        parts.znodes &= scene.world.spec().protocol.is_zookeeper();
+
+        Needs {
+            parts,
+            servers: servers.len() as f64,
+            around_logs: TITLE + EPOCHS + COUNT * counts(is_wide, scene) as f64,
+            znodes: if scene.options.follows { COMPARISON } else { ZNODES },
+            has_sites,
+        }
+    }
+
+    /// The height of the logs, if they may use so much more than they need.
+    fn logs(&self, spare: f64) -> f64 {
+        self.around_logs + (self.servers * LOG.0 + spare).min(self.servers * LOG.1)
+    }
+
+    /// The parts that have room in a height, which is reduced by what they need.
+    fn fitting(&self, spare: &mut f64) -> Parts {
+        let mut take = |is_wanted: bool, height: f64| {
+            let fits = is_wanted && height <= *spare;
+            if fits {
+                *spare -= height;
+            }
+            fits
+        };
+
+        let logs = take(self.parts.logs, self.logs(0.0));
+        let phases = take(self.parts.phases, PHASES);
+        let znodes = take(self.parts.znodes, self.znodes);
+        Parts { phases, logs, znodes }
+    }
+}
+
+/// How many rows of counts stand below the logs. In a partition, one side may count ACKs while the other counts votes.
+pub(super) fn counts(is_wide: bool, scene: &Scene<'_>) -> usize {
+    if is_wide && !scene.options.follows && (4..=7).contains(&scene.view.servers.len()) { 2 } else { 1 }
+}

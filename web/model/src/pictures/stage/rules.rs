@@ -1,0 +1,67 @@
+//! The rules below a followed message, with the one that has decided. A narrow picture has only that one.
+
+use super::Canvas;
+use crate::drawing::{Anchor, Group, point, text};
+use crate::follow::Presentation;
+use crate::follow::reaction::Consequence;
+use crate::follow::rules::{RULES, Topic};
+use crate::geometry::Area;
+
+const MAX_LINES: usize = 3;
+
+impl Canvas<'_> {
+    pub(super) fn rules(&self, topic: Topic, mut area: Area) -> Group {
+        let size = self.side_type();
+        area.top += size * 0.4;
+        let deciding = self.deciding(topic);
+        let title = topic.title(self.scene.texts);
+        let mut list = Group::new("rules", "follow-rules").label(title.clone());
+        list.rect("plain-box", area, size * 0.6);
+
+        if self.regions.is_wide {
+            let width = area.width() / RULES as f64;
+            for number in 1..=RULES {
+                let own = Area::new(area.left + width * (number - 1) as f64, area.top, width, area.height());
+                list.add(self.rule(topic, number, own, deciding.contains(&number)));
+            }
+        } else if let Some(number) = deciding.first() {
+            list.add(self.rule(topic, *number, area, true));
+        } else {
+            list.text("soft-text", area.middle(), size, Anchor::Middle, &text::fit(&title, size, area.width()));
+        }
+        list
+    }
+
+    /// The rules are marked when the message has had its effect.
+    fn deciding(&self, topic: Topic) -> Vec<usize> {
+        let Some((followed, Presentation::Done)) = self.scene.focus.shown else { return Vec::new() };
+        let changes = [&followed.reaction.change].into_iter().chain(&followed.reaction.sequel);
+        changes.filter(|change| change.is_of(topic)).filter_map(Consequence::rule).collect()
+    }
+
+    fn rule(&self, topic: Topic, number: usize, area: Area, decides: bool) -> Group {
+        let size = self.regions.type_size;
+        let lines = text::wrap(&topic.rule(self.scene.texts, number), size, area.width() - size * 1.9, MAX_LINES);
+        let mut rule = Group::new(number, "follow-rule").class_if(decides, "decides");
+        rule.rect(if decides { "follow-changed" } else { "touch-area" }, area, size * 0.5);
+        rule.text(
+            "bold-text",
+            point(area.left + size * 0.9, area.middle().y),
+            size,
+            Anchor::Middle,
+            &number.to_string(),
+        );
+
+        for (index, line) in lines.iter().enumerate() {
+            let y = area.middle().y + size * 1.15 * (index as f64 - (lines.len() - 1) as f64 / 2.0);
+            rule.text(
+                if decides { "" } else { "soft-text" },
+                point(area.left + size * 1.7, y),
+                size,
+                Anchor::Start,
+                line,
+            );
+        }
+        rule
+    }
+}

@@ -1,0 +1,176 @@
+//! Decides which messages are tokens, and which waves have a label.
+
+use super::relevance::Relevance;
+use super::{Token, Traffic, Way};
+use crate::drawing::glide::eased;
+use crate::drawing::text;
+use crate::follow::Presentation;
+use crate::follow::message::Meaning;
+use crate::follow::wording::Wording;
+use crate::pictures::colours::{candidate_class, epoch_class};
+use crate::pictures::stage::Canvas;
+use crate::texts::{Key, messages};
+use std::rc::Rc;
+use zebu_core::collections::BTreeSet;
+use zebu_core::collections::order;
+use zebu_core::tree::path;
+use zebu_core::typed::message::{Message, MessageKind, Subject};
+use zebu_core::typed::view::Flight;
+
+const MAX_TOKENS: usize = 20;
+const MAX_LABELS: usize = 3;
+/// In type sizes.
+const LONGEST_LABEL: f64 = 13.0;
+/// Shares of the way while a message is followed: where the others wait, and where it ends.
+const WAITING: f64 = 0.12;
+const ARRIVED: f64 = 0.9;
+
+impl Canvas<'_> {
+    pub(in crate::pictures::stage) fn traffic(&self) -> Traffic {
+        let mut traffic =
+            Traffic { taken: self.taken.clone(), type_size: self.side_type().min(self.size), ..Traffic::default() };
+        let followed = self.followed_flight();
+        if let Some((flight, share)) = &followed
+            && let Some(way) = self.way(flight)
+        {
+            traffic.tokens.push(self.token(flight, Way { held: Some(*share), ..way }, traffic.type_size));
+        }
+
+        let others = self
+            .scene
+            .view
+            .flights
+            .iter()
+            .filter(|flight| followed.as_ref().is_none_or(|(own, _)| own.id != flight.id));
+        let (prominent, receded) = self.by_relevance(others.collect());
+        traffic.dots = receded.into_iter().filter_map(|flight| self.way(flight)).collect();
+
+        for flight in prominent {
+            let Some(way) = self.way(flight) else { continue };
+            let mut token = self.token(flight, way, traffic.type_size);
+            if let Some((own, _)) = &followed {
+                token.class.push_str(" is-receded");
+                // It would stand on the followed one.
+                if [(own.from, own.to), (own.to, own.from)].contains(&(flight.from, flight.to)) {
+                    token.way.held = Some(if own.from == flight.from { 0.0 } else { 0.55 });
+                }
+            }
+            traffic.tokens.push(token);
+        }
+
+        limit_labels(&mut traffic.tokens);
+        traffic
+    }
+
+    /// The messages that become tokens, the most important first, and the others.
+    fn by_relevance<'f>(&self, mut flights: Vec<&'f Flight>) -> (Vec<&'f Flight>, Vec<&'f Flight>) {
+        order::sort_by_key(&mut flights, |flight| (flight.due, flight.id));
+        let mut relevance = Relevance::new(self.scene.view);
+        let mut links = BTreeSet::new();
+
+        // A link has room for one token in each direction.
+        let (mut prominent, receded): (Vec<_>, Vec<_>) = flights.into_iter().partition(|flight| {
+            let matters = relevance.matters(flight) || self.marks.lit_messages.contains_key(&flight.id);
+            let is_event = flight.message.kind == MessageKind::WatchEvent;
+            matters && links.len() < MAX_TOKENS && links.insert((flight.from, flight.to, is_event))
+        });
+
+        // The label stays with the token that arrives last, and among votes with the best.
+        order::sort_by_key(&mut prominent, |flight| {
+            let vote = if let Subject::Vote { candidate, zxid } = flight.message.subject {
+                Some((zxid, candidate))
+            } else {
+                None
+            };
+            (flight.lost, std::cmp::Reverse((vote, flight.due)))
+        });
+        (prominent, receded)
+    }
+
+    /// The followed message and its share of the way. It stays in the picture while its effect is explained.
+    fn followed_flight(&self) -> Option<(Flight, f64)> {
+        let (followed, progress) = self.scene.focus.shown?;
+        let sent = followed.reaction.message()?;
+        let share = match progress {
+            Presentation::Travelling(share) => WAITING + (ARRIVED - WAITING) * eased(share),
+            Presentation::Asking | Presentation::Done => ARRIVED,
+        };
+
+        let now = self.scene.view.at;
+        let flight = Flight {
+            id: sent.id,
+            from: sent.from,
+            to: sent.to,
+            message: sent.message.clone(),
+            sent: now,
+            due: now,
+            lost: false,
+        };
+        Some((flight, share))
+    }
+
+    fn way(&self, flight: &Flight) -> Option<Way> {
+        let mut way = Way::new(self.layout, flight)?;
+        if self.scene.options.follows {
+            way.held = Some(WAITING);
+        }
+
+        // The event of a watch leaves from its znode, or from the parent of one that is gone.
+        if let Subject::WatchEvent(event) = &flight.message.subject
+            && let Some(znode) = path::with_ancestors(&event.path).find_map(|path| self.znode_places.get(path))
+        {
+            way.from = *znode;
+        }
+        Some(way)
+    }
+
+    fn token(&self, flight: &Flight, way: Way, size: f64) -> Token {
+        let message = &flight.message;
+        let (sign, width) = self.sign(message, size);
+        let colour = match message.subject {
+            Subject::Vote { candidate, .. } => candidate_class(candidate),
+            _ => message.epoch.filter(|epoch| epoch.0 > 0).map_or("in-ink", epoch_class),
+        };
+        let lit = self.marks.lit_messages.get(&flight.id).map_or("", |side| side.class());
+
+        let wave = format!("{}-{}", message.kind, message.is_reply);
+        let words = text::fit(self.label(message).trim(), size, size * LONGEST_LABEL);
+        Token {
+            id: flight.id,
+            way: way.beside_ends(width, size),
+            class: format!("{colour} {lit}"),
+            sign: Rc::new(sign),
+            width,
+            label: Some((wave, words)),
+        }
+    }
+
+    /// What the sign doesn't say already.
+    fn label(&self, message: &Message) -> String {
+        let texts = self.scene.texts;
+        if self.scene.options.details {
+            return messages::message(texts, message);
+        }
+
+        let has_write = self.carried_write(message).is_some();
+        match Meaning::of(message) {
+            Meaning::Write | Meaning::Request if has_write => texts.t(Key::StageWaveWrite),
+            Meaning::Proposal(_) => texts.t(Key::StageWaveProposal),
+            Meaning::Commit(_) if has_write => texts.t(Key::StageWaveCommit),
+            Meaning::Ack(_) => texts.t(Key::StageWaveAck),
+            _ => Wording { texts, view: self.scene.view }.label(message),
+        }
+    }
+}
+
+fn limit_labels(tokens: &mut [Token]) {
+    let mut waves = BTreeSet::new();
+    for token in tokens {
+        let Some((wave, _)) = &token.label else { continue };
+        if waves.len() < MAX_LABELS {
+            waves.insert(wave.clone());
+        } else if !waves.contains(wave) {
+            token.label = None;
+        }
+    }
+}
