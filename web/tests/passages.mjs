@@ -29,8 +29,8 @@ export function passagesOf(name) {
 export async function finishPassage(lab, name, number) {
   const { en, zh } = passagesOf(name)[number - 1].note;
 
-  // Each passage takes at most three keys: to its question, into it, and to its end.
-  for (let keys = 0; keys <= number * 3; keys += 1) {
+  // A passage whose messages are followed takes two keys for each of them.
+  for (let keys = 0; keys <= number * 100; keys += 1) {
     const shown = await lab.page.getByTestId('note').allInnerTexts();
     if (shown.some((note) => note.includes(en) || note.includes(zh))) return standStill(lab.page);
     await lab.key('PageDown');
