@@ -76,9 +76,9 @@ impl App {
 
         let real_leader = |state: &State| Some(state.playback.mirror()?.leader()?.0.id);
         let leader = real_leader(&self.state);
-        let changed = self.state.reduce(Action::Frame(dt, limit));
+        let mut changed = self.state.reduce(Action::Frame(dt, limit));
         if self.reduced.holds() {
-            self.state.skip_travel();
+            changed |= self.state.skip_travel();
         }
 
         if real_leader(&self.state) != leader {

@@ -195,7 +195,7 @@ impl Wording<'_> {
     }
 
     /// Why one vote beats another.
-    fn better(self, winner: Vote, loser: Vote) -> String {
+    pub fn better(self, winner: Vote, loser: Vote) -> String {
         let (key, x, y): (Key, &dyn Display, &dyn Display) = match VoteCriterion::between(&winner, &loser) {
             _ if winner < loser => return self.texts.t(Key::FollowBetterBroken),
             VoteCriterion::Epoch => (Key::FollowBetterEpoch, &winner.epoch, &loser.epoch),

@@ -1,7 +1,8 @@
 //! A copy of a run that goes ahead of it. Runs are deterministic, so it shows what will happen.
 
 use crate::history::driver::{Driver, Moved};
-use crate::history::load::without_routine;
+use crate::history::load::{has_load, without_routine};
+use crate::history::waves::{Wave, Waves};
 use std::collections::VecDeque;
 use zebu_core::collections::BTreeSet;
 use zebu_core::scenario::RunAction;
@@ -13,6 +14,7 @@ pub struct Ahead {
     /// Commands that were given later on this branch, with their moments.
     commands: VecDeque<(u64, RunAction)>,
     visible_messages: BTreeSet<u64>,
+    waves: Waves,
 }
 
 impl Ahead {
@@ -21,8 +23,9 @@ impl Ahead {
         moment: u64,
         commands: Vec<(u64, RunAction)>,
         visible_messages: BTreeSet<u64>,
+        waves: Waves,
     ) -> Ahead {
-        Ahead { driver, moment, commands: commands.into(), visible_messages }
+        Ahead { driver, moment, commands: commands.into(), visible_messages, waves }
     }
 
     /// The run at this moment.
@@ -44,6 +47,8 @@ impl Ahead {
     pub fn step(&mut self) -> Option<(Moved, Vec<TraceRecord>)> {
         let moved = self.driver.advance()?;
         self.moment += 1;
+        let mut records = self.take_records();
+
         while self.commands.front().is_some_and(|(at, _)| *at <= self.moment) {
             let Some((_, command)) = self.commands.pop_front() else { break };
             if !self.driver.repeat(&command) {
@@ -51,9 +56,20 @@ impl Ahead {
                 self.commands.clear();
             }
         }
+        records.extend(self.take_records());
+        Some((moved, without_routine(records, self.driver.world())))
+    }
+
+    fn take_records(&mut self) -> Vec<TraceRecord> {
         let records = self.driver.trace();
         listen(&mut self.visible_messages, &records);
-        Some((moved, without_routine(records, self.driver.world())))
+        self.waves.record(&records, self.moment, has_load(self.driver.world()));
+        records
+    }
+
+    /// The waves that the last move has begun, the weightiest first.
+    pub fn new_waves(&self) -> impl Iterator<Item = &Wave> {
+        self.waves.upto(self.moment).iter().rev().take_while(|wave| wave.moment == self.moment)
     }
 }
 

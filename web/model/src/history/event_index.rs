@@ -4,6 +4,7 @@
 use crate::history::importance::{Importance, importance};
 use crate::history::load::is_routine;
 use crate::history::messages::Flow;
+use crate::history::waves::Waves;
 use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::{Epoch, ServerId};
@@ -53,6 +54,7 @@ pub struct History {
     /// The position of each event on the timeline: quiet ones take little space.
     places: Vec<f32>,
     flow: Flow,
+    waves: Waves,
     has_load: bool,
 }
 
@@ -111,6 +113,11 @@ impl History {
             }
             self.flow.take(record, event);
         }
+        self.waves.record(records, event, self.has_load);
+    }
+
+    pub fn waves(&self) -> &Waves {
+        &self.waves
     }
 
     /// Messages, and what can be counted.
@@ -120,11 +127,12 @@ impl History {
 
     pub fn bytes(&self) -> usize {
         let entry = size_of::<Entry>() + size_of::<TraceEvent>() + 40;
-        self.entries.len() * entry + self.places.len() * size_of::<f32>() + self.flow.bytes()
+        self.entries.len() * entry + self.places.len() * size_of::<f32>() + self.flow.bytes() + self.waves.bytes()
     }
 
     pub fn forget_after(&mut self, event: u64) {
         self.flow.forget_after(event);
+        self.waves.forget_after(event);
         self.entries.truncate(self.entries.partition_point(|e| e.event <= event));
         self.places.truncate(usize::try_from(event).unwrap_or(usize::MAX));
         for bands in self.bands.values_mut() {

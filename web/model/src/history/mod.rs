@@ -16,3 +16,4 @@ pub mod playback;
 pub mod relocation;
 pub mod run_until;
 pub mod timeline;
+pub mod waves;

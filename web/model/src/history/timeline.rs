@@ -419,7 +419,8 @@ impl Timeline {
     /// A copy of the run that can go on without it.
     pub fn ahead(&self) -> Ahead {
         let commands = self.branch.commands.get(self.applied..).unwrap_or_default().to_vec();
-        Ahead::new(self.driver.clone(), self.moment, commands, self.visible_messages.clone())
+        let waves = self.history().waves().recent(self.moment);
+        Ahead::new(self.driver.clone(), self.moment, commands, self.visible_messages.clone(), waves)
     }
 
     /// Compares this branch with another one; `None` if that doesn't exist.

@@ -150,3 +150,15 @@ fn a_wrong_file_names_its_mistake() {
         assert!(told.contains(named), "{told}");
     }
 }
+
+#[test]
+fn step_passes_over_the_load_to_the_fault_and_its_consequences() {
+    let mut state = State::at(OUTAGE);
+    let mut said = String::new();
+    for _ in 0..4 {
+        state.act(Action::NextWave);
+        state.skip_travel();
+        said += &format!("{:?}", state.narrator().caption());
+    }
+    assert!(said.contains("Site A is cut off.") && said.contains("vote") && !said.contains("committed"), "{said}");
+}

@@ -50,6 +50,8 @@ mod experiment_tests;
 #[cfg(test)]
 mod failure_link_tests;
 #[cfg(test)]
+mod headline_tests;
+#[cfg(test)]
 mod interruption_tests;
 #[cfg(test)]
 mod lesson_tests;
@@ -75,6 +77,8 @@ mod time_travel_tests;
 mod truth_tests;
 #[cfg(test)]
 mod wall_tests;
+#[cfg(test)]
+mod wave_tests;
 #[cfg(test)]
 mod welcome_tests;
 #[cfg(test)]

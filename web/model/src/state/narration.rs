@@ -1,21 +1,22 @@
-//! The caption of a moment. During playback each one stays until it can have been read. A paused run explains its last
-//! event.
+//! The caption of a moment: the sentence of its wave. A run that stands still also gives the reason, or says how far the
+//! wave has come.
 
 use crate::follow::wording::Wording;
 use crate::history::event_index::Entry;
-use crate::history::playback::commentary::Commentary;
-use crate::history::playback::player::Told;
+use crate::history::playback::headline::{self, told_waves};
+use crate::history::playback::pace::Told;
+use crate::history::playback::player::plays_in_real_time;
+use crate::history::waves::{FailoverStep, Wave, WaveKind, WriteStep};
 use crate::state::following::Following;
 use crate::state::mode::Mode;
 use crate::state::playback::Playback;
+use crate::state::scene::events_up_to;
 use crate::state::timed_faults;
-use crate::texts::{Caption, Key, Texts, captions, obstacles, seat};
-use std::time::Duration;
+use crate::texts::{Caption, Key, Texts, capital, captions, obstacles, seat};
+use zebu_core::id::{ServerId, Zxid};
+use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::stream::Presence;
-use zebu_core::time::Instant;
-
-/// If Live catches up with more than this at once, those events get no caption. It would tell them as the present.
-const NEWS: Duration = Duration::from_secs(3);
+use zebu_core::typed::trace::TraceEvent;
 
 /// The parts that a caption is made from.
 #[derive(Clone, Copy)]
@@ -24,6 +25,8 @@ pub struct Narrator<'a> {
     pub(super) mode: &'a Mode,
     pub(super) following: &'a Following,
     pub(super) texts: &'a Texts,
+    /// The viewer has asked for zxids and the names of packets.
+    pub(super) details: bool,
 }
 
 impl<'a> Narrator<'a> {
@@ -33,18 +36,18 @@ impl<'a> Narrator<'a> {
             return Caption { text: self.texts.t(Key::LiveStale), why: String::new() };
         }
 
-        if let Some(caption) = self.following.caption(&Wording { texts: self.texts, view: &self.playback.view }) {
+        if let Some(caption) = self.following.caption(&self.wording()) {
             return caption;
         }
 
-        let event = self.caption_of_event();
+        let event = self.caption_of_run();
         match self.playback.timeline.world().obstacle() {
             Some(obstacle) => Caption { text: obstacles::sentence(self.texts, &obstacle), why: event.text },
             None => event,
         }
     }
 
-    fn caption_of_event(self) -> Caption {
+    fn caption_of_run(self) -> Caption {
         if let Some(caption) = timed_faults::coming(self.playback, self.texts, self.caption_entry()) {
             return caption;
         }
@@ -53,24 +56,97 @@ impl<'a> Narrator<'a> {
             return caption;
         }
 
-        let need = self.playback.quorum();
-        let caption = self.caption_entry().and_then(|entry| {
-            match timed_faults::beginning_with(self.playback, self.texts, entry) {
-                Some(text) => Some(Caption { text, why: String::new() }),
-                None => captions::caption(self.texts, &entry.what, need),
+        let text = match (self.told(), self.wave()) {
+            (Told::FastForward(themes), _) => themes.sentence(self.texts),
+            (Told::Idle, _) => self.texts.t(Key::CaptionIdle),
+            (Told::Wave, Some(wave)) => self.caption_of_wave(wave).text,
+            (Told::Explained, Some(wave)) => return self.caption_of_wave(wave),
+            (_, None) if self.mode.what_if().is_some() => {
+                return Caption { text: self.texts.t(Key::LiveContinued), why: self.texts.t(Key::LiveContinuedWhy) };
             }
-        });
-
-        if caption.is_none() && self.mode.what_if().is_some() {
-            return Caption { text: self.texts.t(Key::LiveContinued), why: self.texts.t(Key::LiveContinuedWhy) };
-        }
-
-        let text = match self.told() {
-            Told::Explained(_) => return caption.unwrap_or_else(|| captions::before_all(self.texts)),
-            Told::Event(_) | Told::Nothing => caption.map(|caption| caption.text).unwrap_or_default(),
-            Told::Idle => self.texts.t(Key::CaptionIdle),
+            (Told::Explained, None) => return captions::before_all(self.texts),
+            (Told::Nothing, _) | (Told::Wave, None) => String::new(),
         };
         Caption { text, why: String::new() }
+    }
+
+    fn caption_of_wave(self, wave: &Wave) -> Caption {
+        if let Some(text) = timed_faults::beginning_with(self.playback, self.texts, wave) {
+            return Caption { text, why: String::new() };
+        }
+
+        let Caption { text, why } = headline::caption(self.texts, wave, self.playback.quorum());
+        if self.playback.player.is_playing() || self.texts.is_about_seat {
+            return Caption { text, why };
+        }
+
+        let progress = match wave.kind {
+            _ if self.details => self.last_event(&text),
+            WaveKind::Write(WriteStep::Acks, zxid, _) => self.count_of_acks(zxid),
+            WaveKind::Failover(FailoverStep::BetterVotes) => self.last_adoption(wave),
+            WaveKind::Other => self.likewise(wave).map(|others| format!("{others} {why}")),
+            WaveKind::Write(..) | WaveKind::Failover(_) | WaveKind::Intervention => None,
+        };
+        Caption { text, why: progress.unwrap_or(why) }
+    }
+
+    /// In the protocol's own terms, unless that is the headline already.
+    fn last_event(self, headline: &str) -> Option<String> {
+        let Caption { text, why } = captions::caption(self.texts, &self.caption_entry()?.what, self.playback.quorum())?;
+        (text != headline).then(|| format!("{text} {why}"))
+    }
+
+    fn count_of_acks(self, zxid: Zxid) -> Option<String> {
+        let servers = &self.playback.view.servers;
+        let (_, acks) = servers.iter().flat_map(|server| &server.outstanding).find(|(open, _)| *open == zxid)?;
+        let on_disk = servers.iter().filter(|server| server.log.iter().any(|cell| cell.zxid == zxid && cell.synced));
+        let ids: Vec<ServerId> = on_disk.map(|server| server.id).collect();
+        if ids.is_empty() || self.texts.is_weighted {
+            return None;
+        }
+
+        let t = self.texts;
+        let need = self.playback.quorum();
+        Some(capital(&t.fill(
+            Key::WaveAcksNow,
+            &[("servers", &t.servers(&ids)), ("n", &ids.len()), ("have", &acks.len()), ("need", &need)],
+        )))
+    }
+
+    fn last_adoption(self, wave: &Wave) -> Option<String> {
+        self.events_since(wave).find_map(|event| {
+            let TraceEvent::Note { server, what: ProtocolEvent::VoteAdopted { vote, over, .. } } = event else {
+                return None;
+            };
+            let holds = self.playback.server(*server)?.vote == Some(*vote) && over.leader != ServerId::NONE;
+            let why = self.wording().better(*vote, *over);
+            holds.then(|| {
+                self.texts.fill(Key::WaveBetterVotesNow, &[("s", server), ("leader", &vote.leader), ("why", &why)])
+            })
+        })
+    }
+
+    /// Names the other servers that have done just what the headline says of the first.
+    fn likewise(self, wave: &Wave) -> Option<String> {
+        let TraceEvent::ProtocolStep { server: first, what: step } = &*wave.event else { return None };
+        let has_done = |id: &ServerId| {
+            let same = TraceEvent::ProtocolStep { server: *id, what: step.clone() };
+            id != first && self.events_since(wave).any(|event| *event == same)
+        };
+
+        let others: Vec<ServerId> = self.playback.servers().into_iter().filter(has_done).collect();
+        (!others.is_empty()).then(|| self.texts.fill(Key::WaveLikewise, &[("servers", &self.texts.servers(&others))]))
+    }
+
+    /// Newest first.
+    fn events_since(self, wave: &Wave) -> impl Iterator<Item = &'a TraceEvent> {
+        let timeline = &self.playback.timeline;
+        let past = events_up_to(timeline, timeline.moment()).iter().rev();
+        past.take_while(|entry| entry.event >= wave.moment).map(|entry| &*entry.what)
+    }
+
+    fn wording(self) -> Wording<'a> {
+        Wording { texts: self.texts, view: &self.playback.view }
     }
 
     /// Servers without a stream have no events, so their caption says who leads.
@@ -87,47 +163,38 @@ impl<'a> Narrator<'a> {
         Some(Caption { text, why: t.t(Key::LiveCapSampled) })
     }
 
-    /// The event that the caption is about.
+    /// The last event that has a caption of its own.
     pub fn caption_entry(self) -> Option<&'a Entry> {
-        let (Told::Event(moment) | Told::Explained(moment)) = self.told() else { return None };
         let history = self.playback.timeline.history();
+        let last = history.caption_at(self.playback.timeline.moment());
         let earlier = |entry: &&Entry| history.caption_at(entry.event.checked_sub(1)?);
-        std::iter::successors(history.caption_at(moment), earlier).find(|entry| seat::is_told(self.texts, &entry.what))
+        std::iter::successors(last, earlier).find(|entry| seat::is_told(self.texts, &entry.what))
     }
 
-    pub(super) fn told(self) -> Told {
-        match self.current_commentary() {
-            Some(commentary) => commentary.told,
-            None if self.playback.player.is_playing() => self.playback.player.told(),
-            None => Told::Explained(self.playback.timeline.moment()),
+    /// The wave that the headline is about.
+    pub fn wave(self) -> Option<&'a Wave> {
+        let timeline = &self.playback.timeline;
+        let mut waves = told_waves(timeline, self.texts);
+        match self.told() {
+            Told::Wave if plays_in_real_time(timeline) => waves.find(|wave| self.lasts(wave)),
+            Told::Wave | Told::Explained => waves.next(),
+            Told::FastForward(_) | Told::Idle | Told::Nothing => None,
         }
     }
 
-    /// `None` while paused, and in a passage, whose captions are planned.
-    pub(super) fn current_commentary(self) -> Option<Commentary> {
-        let has_steps = self.mode.scenario().is_some() && self.playback.timeline.driver().outcome().is_none();
-        if !self.playback.player.is_playing() || has_steps || self.playback.player.is_ending() {
-            return None;
+    /// In real time, a wave is over before anybody can read of it. Only a fault or a leader stays.
+    fn lasts(self, wave: &Wave) -> bool {
+        match wave.kind {
+            WaveKind::Intervention => true,
+            WaveKind::Failover(FailoverStep::Established) => {
+                captions::subject(&wave.event) == self.playback.timeline.world().leader()
+            }
+            WaveKind::Write(..) | WaveKind::Failover(_) | WaveKind::Other => false,
         }
-        self.playback
-            .commentary
-            .or_else(|| Some(Commentary::at(self.playback.timeline.moment(), &self.playback.timeline, self.texts)))
     }
 
-    /// What is left of a commentary after a frame of so many seconds, which began at the time `before` of the run.
-    pub(super) fn after_frame(self, commentary: Commentary, seconds: f64, before: Instant) -> Option<Commentary> {
-        if !self.playback.player.is_playing() || self.has_passed_old_events(before) {
-            return None;
-        }
-
-        let seconds = seconds * 2f64.powi(self.playback.player.speed().max(0).into());
-        Some(commentary.after(seconds, &self.playback.timeline, self.texts))
-    }
-
-    /// Whether Live is catching up with the present, from this time.
-    fn has_passed_old_events(self, before: Instant) -> bool {
-        let world = self.playback.timeline.world();
-        self.mode.live().is_some_and(|live| live.follows)
-            && (world.now().since(before) > NEWS || world.next_event_time().is_some())
+    fn told(self) -> Told {
+        let player = &self.playback.player;
+        if player.is_playing() && !player.is_striding() { player.told() } else { Told::Explained }
     }
 }

@@ -1,7 +1,7 @@
 //! Captions stay long enough to be read.
 
 use crate::action::Action;
-use crate::history::importance::Importance;
+use crate::history::importance::{Importance, importance};
 use crate::lessons::scenarios;
 use crate::state::{State, welcome};
 use crate::texts::Lang;
@@ -38,7 +38,7 @@ fn watch(state: &mut State, longest: f64) -> Watched {
     let (mut watched, mut text, mut since) = (Watched::default(), shown(state), 0.0);
     while state.player().is_playing() && watched.seconds < longest {
         watched.most_important =
-            watched.most_important.max(state.narrator().caption_entry().map(|entry| entry.importance));
+            watched.most_important.max(state.narrator().wave().map(|wave| importance(&wave.event)));
         state.reduce(Action::Frame(FRAME, 600));
         if state.mode.welcome().is_some() {
             state.look();

@@ -3,7 +3,6 @@
 use crate::history::driver::{Driver, ScenarioOutcome};
 use crate::history::importance::importance;
 use crate::history::load::is_routine_message;
-use crate::history::playback::commentary::Commentary;
 use crate::history::playback::player::Player;
 use crate::history::timeline::Timeline;
 use crate::live::knowledge;
@@ -35,8 +34,6 @@ pub struct Playback {
     pub(super) setup: Setup,
     pub(super) timeline: Timeline,
     pub(super) player: Player,
-    /// The caption of playback outside of a passage, once it has been shown for a frame.
-    pub(super) commentary: Option<Commentary>,
     pub(super) memory_limit: MemoryLimit,
     /// The world as of the last refresh.
     pub(super) view: Rc<WorldView>,
@@ -62,7 +59,6 @@ impl Playback {
             setup,
             timeline,
             player: Player::new(true),
-            commentary: None,
             memory_limit: MemoryLimit::default(),
             view,
             stale: false,
@@ -79,7 +75,6 @@ impl Playback {
         self.restart_player(plays);
         self.setup = setup;
         self.timeline = Timeline::new(driver);
-        self.commentary = None;
         self.jumped = true;
     }
 
@@ -102,10 +97,9 @@ impl Playback {
         self.stale = true;
     }
 
-    /// Playback will go on with the caption of the last event.
+    /// Playback will go on with the caption of the current wave.
     pub(super) fn begin_captions(&mut self) {
         self.player.plan_again(&self.timeline);
-        self.commentary = None;
     }
 
     /// To be called after the timeline has moved without the player.
@@ -120,7 +114,6 @@ impl Playback {
         let held = records.iter().map(|record| importance(&record.event).seconds()).fold(0.0, f64::max);
         self.player.disturbed(&self.timeline, held);
 
-        self.commentary = None;
         self.stale = true;
     }
 

@@ -96,7 +96,8 @@ impl State {
     }
 
     pub fn narrator(&self) -> Narrator<'_> {
-        Narrator { playback: &self.playback, mode: &self.mode, following: &self.following, texts: &self.texts }
+        let details = self.view_options.details;
+        Narrator { details, playback: &self.playback, mode: &self.mode, following: &self.following, texts: &self.texts }
     }
 
     pub fn location(&self) -> Location<'_> {

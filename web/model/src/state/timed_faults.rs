@@ -1,6 +1,7 @@
 //! The captions of faults with a size and a duration.
 
 use crate::history::event_index::Entry;
+use crate::history::waves::Wave;
 use crate::state::playback::Playback;
 use crate::texts::{Caption, Key, Texts, failures};
 use std::time::Duration;
@@ -24,21 +25,21 @@ pub(super) fn coming(playback: &Playback, texts: &Texts, last_event: Option<&Ent
     Some(Caption { text, why: texts.t(Key::TimedComingWhy) })
 }
 
-/// Names the timed faults that begin with this entry. The entry is about only one of their servers or links.
-pub(super) fn beginning_with(playback: &Playback, texts: &Texts, entry: &Entry) -> Option<String> {
+/// Names the timed faults that begin with this wave. Its event is about only one of their servers or links.
+pub(super) fn beginning_with(playback: &Playback, texts: &Texts, wave: &Wave) -> Option<String> {
     let is_fault =
-        matches!(*entry.what, TraceEvent::Command { .. } | TraceEvent::Stopped { .. } | TraceEvent::Paused { .. });
+        matches!(*wave.event, TraceEvent::Command { .. } | TraceEvent::Stopped { .. } | TraceEvent::Paused { .. });
     let is_by_hand = playback
         .timeline
         .commands()
         .iter()
-        .rfind(|(at, _)| *at == entry.event)
+        .rfind(|(at, _)| *at == wave.moment)
         .is_some_and(|(_, last)| !matches!(last, RunAction::Inject(_)));
     if !is_fault || is_by_hand {
         return None;
     }
 
-    let begun = playback.timed_faults().iter().filter(|fault| fault.begins == entry.at);
+    let begun = playback.timed_faults().iter().filter(|fault| fault.begins == wave.at);
     let names: Vec<String> = begun.map(|fault| failures::describe(texts, &fault.failure)).collect();
     (!names.is_empty()).then(|| texts.fill(Key::TimedBegins, &[("what", &names.join(" · "))]))
 }

@@ -31,9 +31,11 @@ const REST_AFTER_VISITOR: f64 = 20.0;
 /// After so many seconds without a visitor the run begins again, so that it never grows large.
 pub(super) const UNATTENDED: f64 = 600.0;
 
-/// How many times faster than free mode it plays: usually, while votes differ, while the ensemble recovers, and until a timeout.
+/// How many times faster than free mode it plays: usually, while votes differ, while a new leader updates the others,
+/// in the rest of a recovery, and until a timeout.
 const USUAL_PACE: usize = 2;
 const VOTING_PACE: usize = 1;
+const SYNC_PACE: usize = 3;
 const RECOVERY_PACE: usize = 6;
 const TIMEOUT_PACE: usize = 13;
 
@@ -102,7 +104,7 @@ impl Welcome {
     }
 
     pub(super) fn frame(&mut self, playback: &Playback, seconds: f64) -> WelcomeFrame {
-        if !playback.player.is_playing() {
+        if !playback.player.is_playing() || playback.player.is_striding() {
             return WelcomeFrame::Play { pace: 1, writes: false };
         }
 
@@ -134,6 +136,7 @@ impl Welcome {
         match situation {
             _ if self.disturbed_at.is_none_or(|at| now > at.0 + MAX_RECOVERY_TIME) => USUAL_PACE,
             Situation::LeaderCutOff => TIMEOUT_PACE,
+            Situation::Electing if elected(playback).is_some() => SYNC_PACE,
             Situation::Electing if votes_differ => VOTING_PACE,
             Situation::Electing => RECOVERY_PACE,
             Situation::Healthy | Situation::Reduced(_) | Situation::NewLeader(_) if is_overdue => RECOVERY_PACE,
@@ -233,7 +236,10 @@ pub fn sentence(playback: &Playback, texts: &Texts) -> String {
         Situation::Healthy => texts.t(Key::WelcomeHealthy),
         Situation::Reduced(count) => texts.fill(Key::WelcomeReduced, &[("n", &count)]),
         Situation::LeaderCutOff => texts.t(Key::WelcomeCutOff),
-        Situation::Electing => texts.t(Key::WelcomeElecting),
+        Situation::Electing => match elected(playback) {
+            Some(id) => texts.fill(Key::WelcomeRecovering, &[("id", &id)]),
+            None => texts.t(Key::WelcomeElecting),
+        },
         Situation::NewLeader(id) => match voters_of(&playback.timeline, id) {
             Some(voters) => {
                 capital(&texts.fill(Key::WelcomeVotedFor, &[("voters", &texts.servers(voters)), ("id", &id)]))
@@ -242,6 +248,12 @@ pub fn sentence(playback: &Playback, texts: &Texts) -> String {
         },
         Situation::NoQuorum => texts.t(Key::WelcomeNoQuorum),
     }
+}
+
+/// The server that has won an election, and doesn't serve yet.
+fn elected(playback: &Playback) -> Option<ServerId> {
+    let is_elected = |server: &&ServerView| server.state == DisplayState::Leading && !server.serving && !server.paused;
+    playback.view.servers.iter().find(is_elected).map(|server| server.id)
 }
 
 /// The votes that this leader has counted when it was elected.

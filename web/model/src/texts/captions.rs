@@ -5,11 +5,11 @@ use crate::texts::next_event::place;
 use crate::texts::{Caption, Key, Lang, Texts, capital, faults, members, protocols, recipes, responses};
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::{PhaseName, ProtocolEvent, StandDown, SyncKind, VoteCriterion};
-use zebu_core::sim::command::{self, Command, DiskDamage};
-use zebu_core::typed::message::{ClientResponse, Operation};
+use zebu_core::sim::command::{self, ClientId, Command, DiskDamage};
+use zebu_core::typed::message::{ClientRequest, ClientResponse, Operation};
 use zebu_core::typed::trace::StreamNotice;
 use zebu_core::typed::trace::{SessionChange, TraceEvent};
-use zebu_core::wire::client::EventKind;
+use zebu_core::wire::client::{EventKind, Response};
 use zebu_core::wire::notification::{ServerState, Vote};
 use zebu_core::zab::disk_integrity::DiskIntegrity;
 
@@ -82,19 +82,7 @@ pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
                 t.fill(Key::EventRefusedWhy, &[("line", &brief(request))]),
             )
         }
-        // The response to a write lists all fields of the znode, which say nothing that a headline needs.
-        TraceEvent::Answered { client: c, request, response, .. }
-            if request.is(Operation::Set) && matches!(**response, ClientResponse::Success(_)) =>
-        {
-            (t.fill(Key::EventWritten, &[("c", c), ("line", &brief(request))]), responses::response(t, response))
-        }
-        TraceEvent::Answered { client: c, request, response, zxid, .. } => (
-            t.fill(Key::EventAnswered, &[("c", c), ("answer", &responses::response(t, response))]),
-            match zxid {
-                Some(z) => t.fill(Key::EventAnsweredWhy, &[("line", &brief(request)), ("zxid", z)]),
-                None => brief(request),
-            },
-        ),
+        TraceEvent::Answered { client, request, response, .. } => success(t, *client, request, response),
         TraceEvent::WatchFired { client: c, kind, path } => {
             let what = t.t(match kind {
                 EventKind::Created => Key::EventWatchCreated,
@@ -143,6 +131,27 @@ pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
         TraceEvent::Violation { rule, detail } => violation(t, rule.name(), detail),
     };
     Some(Caption { text, why })
+}
+
+/// The fields of a znode say nothing that a headline needs.
+fn success(t: &Texts, client: ClientId, request: &ClientRequest, response: &ClientResponse) -> (String, String) {
+    let line = responses::request(t, request);
+    let answer = responses::response(t, response);
+    let (key, why) = match response {
+        ClientResponse::Success(_) if request.is(Operation::Create) => (Key::EventCreated, line.clone()),
+        ClientResponse::Success(Response::Stat(_)) if request.is(Operation::Stat) => (Key::EventExists, answer),
+        ClientResponse::Success(Response::Stat(stat)) => {
+            (Key::EventWritten, t.fill(Key::EventWrittenWhy, &[("n", &stat.version)]))
+        }
+        ClientResponse::Success(Response::Empty | Response::Path(_)) => (Key::EventWritten, String::new()),
+        ClientResponse::Success(Response::Multi(_)) => (Key::EventWritten, answer),
+        ClientResponse::Success(Response::Data(..)) if request.is(Operation::Get) => (Key::EventRead, answer),
+        _ => (Key::EventAnswered, line.clone()),
+    };
+
+    let path = response.path().or(request.path()).unwrap_or_default();
+    let answer = members::brief_response(t, response).unwrap_or_else(|| responses::value(t, response));
+    (t.fill(key, &[("c", &client), ("line", &line), ("path", &path), ("answer", &answer)]), why)
 }
 
 fn violation(t: &Texts, rule: &str, detail: &str) -> (String, String) {
@@ -347,7 +356,7 @@ fn note_caption(t: &Texts, s: ServerId, note: &ProtocolEvent) -> Caption {
             t.t(Key::EventSyncingWhy),
         ),
         ProtocolEvent::Truncated { to, dropped } => {
-            (t.fill(Key::EventTruncated, &[("s", &s), ("n", dropped), ("to", to)]), t.t(Key::EventTruncatedWhy))
+            (t.fill(Key::EventTruncated, &[("s", &s), ("n", dropped)]), t.fill(Key::EventTruncatedWhy, &[("to", to)]))
         }
         ProtocolEvent::Established { epoch, by } => (
             t.fill(Key::EventEstablished, &[("s", &s), ("epoch", epoch)]),

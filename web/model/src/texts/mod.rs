@@ -31,7 +31,7 @@ use zebu_core::id::ServerId;
 use zebu_core::scenario::Text;
 use zebu_core::sim::spec::Protocol;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Caption {
     pub text: String,
     /// Why, or what it means; may be empty.
@@ -275,7 +275,7 @@ mod tests {
     fn words_agree_with_numbers_and_values_stay_text() {
         let (en, zh) = (Texts::load(Lang::En), Texts::load(Lang::Zh));
         assert_eq!([1, 2].map(|n| en.fill(Key::RequestMoreClients, &[("n", &n)])), ["+1 client", "+2 clients"]);
-        assert_eq!(en.fill(Key::EventAnsweredWhy, &[("line", &"get /{zxid}"), ("zxid", &7)]), "get /{zxid} · 7");
+        assert_eq!(filled("{line} · {zxid}", &[("line", &"get /{zxid}"), ("zxid", &7)]), "get /{zxid} · 7");
         assert_eq!(
             zh.fill(Key::MembersEventObserve, &[("servers", &zh.servers(&[ServerId(1)]))]),
             "观察者：服务器 1。"

@@ -1,22 +1,18 @@
-//! The pace of a lesson: how long each event of a passage stays on the screen, and which events get a caption.
+//! The pace of playback: each wave lasts until its sentence can have been read.
 //!
-//! Before a passage is played, a copy of the run goes ahead to its end. So it is known which event decides the passage,
-//! and what is routine: quiet time, heartbeats, repeated votes, the same message to many servers.
+//! A copy of the run goes ahead, to the end of a lesson's passage or until the servers rest. So the messages of a wave can
+//! move evenly for just that long. If there are too many waves, the least important ones pass in fast forward.
 
 use crate::history::ahead::Ahead;
-use crate::history::importance::{Importance, importance};
+use crate::history::playback::headline::{self, Themes};
 use crate::history::timeline::Timeline;
-use crate::texts::{Key, Texts, captions, seat};
+use crate::history::waves::Wave;
+use crate::texts::{Key, Texts, seat};
+use crate::world::World;
 use std::cmp::Reverse;
-use std::mem::{Discriminant, discriminant};
 use std::ops::Range;
 use zebu_core::collections::order;
-use zebu_core::id::ServerId;
-use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::scenario::{Run, Text};
-use zebu_core::time::Instant;
-use zebu_core::typed::trace::{TraceEvent, TraceRecord};
-use zebu_core::typed::view::protocol::StepKind;
 
 /// Seconds that the passages of a lesson share, at normal speed.
 const ALL_PASSAGES: f64 = 100.0;
@@ -36,16 +32,19 @@ const GLANCE: f64 = 0.6;
 const ROUTINE: f64 = 3.0;
 
 /// Seconds of playback time that a message takes from server to server at normal speed.
-pub(super) const FLIGHT: f64 = 0.95;
+const FLIGHT: f64 = 0.95;
 
 /// The longest wait while messages are in transit (on a slow link).
-pub(super) const MAX_SECONDS: f64 = 1.6;
+const MAX_SECONDS: f64 = 1.6;
 
 /// The longest wait while only heartbeats happen.
-pub(super) const QUIET: f64 = 0.3;
+const QUIET: f64 = 0.3;
 
-/// By how much messages may be slower than usual, so that an event stays long enough. After that the picture stands still.
-const SLOWEST: f64 = 2.5;
+/// The share of their usual time that heartbeats take.
+const HEARTBEAT: f64 = 0.4;
+
+/// Outside of a passage, the most seconds that reading adds to one look ahead. That is enough for a failover.
+const MAX_WAITING: f64 = 35.0;
 
 /// Seconds that an event may stay longer than necessary because messages are still in transit.
 const SLACK: f64 = 1.2;
@@ -53,8 +52,8 @@ const SLACK: f64 = 1.2;
 /// Simulated microseconds without any event from which on the caption says so.
 const IDLE: f64 = 400_000.0;
 
-/// Simulated microseconds within which the same step of another server is a repetition.
-const REPEATS: u64 = 1_000_000;
+/// Outside of a passage, the fewest and the most moves of one look ahead.
+const FREE_MOVES: (usize, usize) = (64, 1_000);
 
 /// The most moves of one look ahead.
 const FARTHEST: usize = 20_000;
@@ -70,11 +69,16 @@ pub fn reading<'a>(texts: impl IntoIterator<Item = &'a str>) -> f64 {
     if words + characters == 0 { 0.0 } else { GLANCE + words as f64 * WORD + characters as f64 * CHARACTER }
 }
 
-/// Seconds to read the caption of an event, with or without its reason.
-pub fn reading_of_event(texts: &Texts, event: &TraceEvent, with_reason: bool) -> f64 {
-    // The size of a quorum is one word, whatever it is.
-    let Some(caption) = captions::caption(texts, event, 2) else { return 0.0 };
-    reading([caption.text.as_str(), if with_reason { &caption.why } else { "" }])
+/// Microseconds that a message usually takes.
+pub(super) fn latency(world: &dyn World) -> f64 {
+    let latency = world.spec().latency;
+    (latency.min_us.saturating_add(latency.max_us) / 2).max(1) as f64
+}
+
+/// Seconds in which so many simulated microseconds pass if nobody has to read.
+pub(super) fn flow(world: &dyn World, micros: f64, is_busy: bool) -> f64 {
+    let seconds = micros / latency(world) * FLIGHT;
+    if is_busy { seconds.min(MAX_SECONDS) } else { (seconds * HEARTBEAT).min(QUIET) }
 }
 
 /// About how many seconds a lesson takes for somebody who reads and watches all of it.
@@ -112,28 +116,43 @@ fn limit(scenario: &Run) -> f64 {
     (ALL_PASSAGES / passages(scenario)).clamp(PASSAGE.0, PASSAGE.1)
 }
 
+/// What the headline says during playback. None of these can be about an earlier wave than the current one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Told {
+    Wave,
+    /// The wave, with its reason.
+    Explained,
+    FastForward(Themes),
+    /// Nothing has happened for a while.
+    Idle,
+    /// A passage has just begun, and nothing has happened in it.
+    Nothing,
+}
+
 /// The way to the next move.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Way {
+pub(super) struct Way {
     /// Simulated microseconds at the move.
     pub at: f64,
-    /// Seconds for which the picture stands still first.
-    pub still: f64,
-    /// Seconds in which messages glide on.
-    pub glide: f64,
-    /// Nothing worth a caption has happened for a while.
-    pub idle: bool,
+    pub seconds: f64,
+    /// Whether a message other than a heartbeat is in transit.
+    pub is_busy: bool,
+    pub told: Told,
+}
+
+impl Way {
+    /// The way from the time `from` to where the world is now, if nobody has to read.
+    pub(super) fn to(world: &dyn World, from: f64, is_busy: bool) -> Way {
+        let at = (world.now().0 as f64).max(from);
+        Way { at, seconds: flow(world, at - from, is_busy), is_busy, told: Told::Wave }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub struct Pace {
+pub(super) struct Pace {
     from: u64,
+    /// The last one leads nowhere: the picture stands still after the last move.
     ways: Vec<Way>,
-    shown: Vec<u64>,
-    /// The moment of the only event whose caption also gives the reason.
-    pub decisive: Option<u64>,
-    /// Seconds for which the picture stands still after the last move.
-    pub end: f64,
 }
 
 impl Pace {
@@ -142,248 +161,199 @@ impl Pace {
         self.ways.get(usize::try_from(moment.checked_sub(self.from)?).ok()?)
     }
 
-    /// Whether the event at this moment gets a caption.
-    pub fn shows(&self, moment: u64) -> bool {
-        self.shown.binary_search(&moment).is_ok()
+    /// Whether it knows the move after this moment.
+    pub fn goes_on_after(&self, moment: u64) -> bool {
+        self.after(moment + 1).is_some()
     }
 }
 
-/// What tells an event from others, apart from the server that it concerns.
-#[derive(Clone, Copy, PartialEq)]
-struct Kind(Discriminant<TraceEvent>, Option<Discriminant<ProtocolEvent>>, Option<StepKind>, u8);
-
-/// An event that could get a caption.
-#[derive(Clone, Copy)]
-struct Event {
-    weight: u8,
-    /// It is the first of its kind in the passage.
-    first: bool,
-    /// Another server has just done the same.
-    repeats: bool,
-    /// Seconds to read its caption.
+/// A wave that lies ahead.
+struct Coming {
+    /// The index of its first way.
+    start: usize,
+    wave: Wave,
+    /// Seconds to read its sentence.
     seconds: f64,
-    seconds_with_reason: f64,
 }
 
-impl Event {
-    /// Nobody has to read about it.
-    fn is_routine(self) -> bool {
-        self.repeats || !self.first && self.weight <= 2
-    }
-}
-
-/// A move that lies ahead.
-struct Move {
-    at: f64,
-    /// Simulated microseconds since the move before.
-    gap: f64,
-    /// Seconds that it takes at normal speed.
-    flow: f64,
-    busy: bool,
-    event: Option<Event>,
-}
-
-/// The part of a passage from one caption to the next.
+/// The ways from one headline to the next.
 struct Part {
-    /// While the caption is shown.
-    told: Range<usize>,
-    /// While nothing happens.
-    idle: Range<usize>,
-    /// The rest.
-    rest: Range<usize>,
-    /// Seconds for which the caption has to stay.
+    start: usize,
+    told: Told,
+    /// Seconds for which the headline has to stay.
     hold: f64,
 }
 
-/// A look at a passage before it is played.
-pub struct Preview {
+/// A look at what is about to be played.
+pub(super) struct Preview {
     ahead: Ahead,
     from: u64,
-    limit: f64,
-    /// Seconds that the current caption still needs.
-    hold: f64,
-    /// Seconds to read that time passes.
-    idle: f64,
-    /// Microseconds that a message usually takes.
-    latency: f64,
-    /// The kinds of events so far. For each the server that it last concerned, and when.
-    kinds: Vec<(Kind, Option<ServerId>, Instant)>,
-    moves: Vec<Move>,
+    /// Simulated microseconds at the playhead.
+    head: f64,
+    /// The most seconds for the passage; `None` outside of one.
+    limit: Option<f64>,
+    /// The headline that is shown already, and the seconds that it still needs.
+    first: (Told, f64),
+    ways: Vec<Way>,
+    waves: Vec<Coming>,
 }
 
 impl Preview {
-    /// Starts at the current moment. The current caption has to stay for `hold` seconds.
-    pub fn new(timeline: &Timeline, texts: &Texts, hold: f64) -> Preview {
-        let latency = timeline.world().spec().latency;
+    /// Starts at the playhead, whose headline has been shown for `shown` seconds.
+    pub fn new(timeline: &Timeline, texts: &Texts, head: f64, told: Told, shown: f64) -> Preview {
+        let driver = timeline.driver();
+        let hold = match headline::told_waves(timeline, texts).next() {
+            Some(wave) if told != Told::Nothing => reading_of_wave(texts, wave, told) - shown,
+            Some(_) | None => 0.0,
+        };
+
         Preview {
             ahead: timeline.ahead(),
             from: timeline.moment(),
-            limit: timeline.driver().scenario().map_or(PASSAGE.1, limit),
-            hold,
-            idle: reading([texts.t(Key::CaptionIdle).as_str()]),
-            latency: (latency.min_us.saturating_add(latency.max_us) / 2).max(1) as f64,
-            kinds: Vec::new(),
-            moves: Vec::new(),
+            head,
+            limit: if driver.outcome().is_none() { driver.scenario().map(limit) } else { None },
+            first: (told, hold.max(0.0)),
+            ways: Vec::new(),
+            waves: Vec::new(),
         }
     }
 
-    /// Looks so many moves further. Returns the pace once the end of the passage is reached.
+    /// Looks so many moves further. Returns the pace once it has seen enough.
     pub fn advance(&mut self, texts: &Texts, moves: usize) -> Option<Pace> {
-        for _ in 0..moves {
-            let (before, busy) = (self.ahead.driver().world().now(), self.ahead.is_busy());
-            let Some((moved, records)) = self.ahead.step() else { return Some(self.pace()) };
-            let now = self.ahead.driver().world().now();
-            let gap = now.0.saturating_sub(before.0) as f64;
-            let flow = gap / self.latency * FLIGHT;
-            let flow = if busy { flow.min(MAX_SECONDS) } else { (flow * 0.4).min(QUIET) };
-            let event = self.event(texts, &records);
-            self.moves.push(Move { at: now.0 as f64, gap, flow, busy, event });
-            let over = moved.starts_step || self.ahead.driver().outcome().is_some();
-            if over || self.moves.len() >= FARTHEST {
-                return Some(self.pace());
-            }
+        if (0..moves).all(|_| self.look_at_move(texts)) {
+            return None;
         }
-        None
+
+        self.ways.push(Way::to(self.ahead.driver().world(), self.time_before(self.ways.len()), false));
+        Some(Pace { from: self.from, ways: self.best_ways(texts) })
     }
 
-    /// The event that the caption of a move would be about.
-    fn event(&mut self, texts: &Texts, records: &[TraceRecord]) -> Option<Event> {
-        let told = records.iter().filter(|r| importance(&r.event) >= Importance::Step);
-        let record = told.max_by_key(|r| importance(&r.event)).filter(|r| seat::is_told(texts, &r.event))?;
-        let (kind, server) = (kind(&record.event), acting(&record.event));
-        let event = Event {
-            weight: weight(&record.event),
-            first: true,
-            repeats: false,
-            seconds: reading_of_event(texts, &record.event, false),
-            seconds_with_reason: reading_of_event(texts, &record.event, true),
-        };
+    /// Returns whether there is more to look at.
+    fn look_at_move(&mut self, texts: &Texts) -> bool {
+        let is_busy = self.ahead.is_busy();
+        let Some((moved, _)) = self.ahead.step() else { return false };
+        let way = Way::to(self.ahead.driver().world(), self.time_before(self.ways.len()), is_busy);
+        self.ways.push(way);
 
-        let Some(known) = self.kinds.iter_mut().find(|(other, ..)| *other == kind) else {
-            self.kinds.push((kind, server, record.at));
-            return Some(event);
-        };
-        let soon = record.at.0.saturating_sub(known.2.0) < REPEATS;
-        let repeats = soon && server.is_some() && server != known.1;
-        (known.1, known.2) = (server, record.at);
-        Some(Event { first: false, repeats, ..event })
+        let moves = self.ways.len();
+        if let Some(wave) = self.ahead.new_waves().find(|wave| seat::is_told(texts, &wave.event)) {
+            self.waves.push(Coming {
+                start: moves,
+                wave: wave.clone(),
+                seconds: reading_of_wave(texts, wave, Told::Wave),
+            });
+        }
+
+        if self.limit.is_some() {
+            return !moved.starts_step && self.ahead.driver().outcome().is_none() && moves < FARTHEST;
+        }
+        let rests = self.waves.last().is_none_or(|last| way.at - last.wave.at.0 as f64 > IDLE);
+        moves < if rests { FREE_MOVES.0 } else { FREE_MOVES.1 }
     }
 
-    fn pace(&self) -> Pace {
-        let events = self.moves.iter().enumerate().filter_map(|(i, m)| Some((i, m.event?)));
-        let decisive = events.clone().filter(|(_, event)| !event.repeats).max_by_key(|(_, event)| event.weight);
-        let decisive = decisive.map(|(i, _)| i);
-        // The most important events come first; among equals those that are the first of their kind.
-        let mut order: Vec<(usize, Event)> =
-            events.filter(|(i, event)| Some(*i) == decisive || !event.is_routine()).collect();
-        let rank = |(i, event): &(usize, Event)| (Some(*i) == decisive, event.weight, event.first, Reverse(*i));
-        order::sort_by_key(&mut order, |event| Reverse(rank(event)));
-        // As many captions as there is time for.
-        let shown = |count: usize| {
-            let mut shown: Vec<usize> = order.iter().take(count).map(|(i, _)| *i).collect();
-            order::sort(&mut shown);
-            shown
-        };
-        let seconds = |count: usize| -> f64 {
-            let (ways, end) = self.ways(&shown(count), decisive);
-            ways.iter().map(|way| way.still + way.glide).sum::<f64>() + end
-        };
-        let (mut fits, mut too_many) = (1, order.len() + 1);
+    /// Simulated microseconds at the start of the way with this index.
+    fn time_before(&self, index: usize) -> f64 {
+        self.ways[..index].last().map_or(self.head, |way| way.at)
+    }
+
+    /// With as many sentences as there is time for.
+    fn best_ways(&self, texts: &Texts) -> Vec<Way> {
+        let limit = self.limit.unwrap_or_else(|| seconds_of(&self.ways) + MAX_WAITING);
+        let ranking = self.ranking();
+        let ways = |count: usize| self.timed(&self.parts(&ranking[..count], texts), texts);
+
+        let mut fits = ranking.len().min(1);
+        let mut too_many = ranking.len() + 1;
         while fits + 1 < too_many {
             let middle = usize::midpoint(fits, too_many);
-            if seconds(middle) <= self.limit {
+            if seconds_of(&ways(middle)) <= limit {
                 fits = middle;
             } else {
                 too_many = middle;
             }
         }
-        let shown = shown(fits);
-        let (ways, end) = self.ways(&shown, decisive);
-        let moment = |index: usize| self.from + index as u64 + 1;
-        Pace {
-            from: self.from,
-            ways,
-            shown: shown.into_iter().map(moment).collect(),
-            decisive: decisive.map(moment),
-            end,
-        }
+        ways(fits)
     }
 
-    /// How the moves follow each other if these events get a caption, and the seconds after the last one.
-    fn ways(&self, shown: &[usize], decisive: Option<usize>) -> (Vec<Way>, f64) {
-        let mut ways: Vec<Way> =
-            self.moves.iter().map(|m| Way { at: m.at, still: 0.0, glide: m.flow, idle: false }).collect();
-        let mut start = 0;
-        let mut hold = self.hold;
-        for next in shown.iter().copied().map(Some).chain([None]) {
-            let end = next.map_or(self.moves.len(), |i| i + 1);
-            if start == self.moves.len() {
-                // The caption belongs to the last move.
-                return (ways, hold);
-            }
-            self.time(&self.part(start..end, hold), &mut ways);
-            start = end;
-            let event = next.and_then(|i| self.moves[i].event);
-            hold = event.map_or(0.0, |event| if next == decisive { event.seconds_with_reason } else { event.seconds });
-        }
-        (ways, 0.0)
+    /// The indices of the waves: first the one that decides a passage or ends a free stretch, then the others by weight.
+    fn ranking(&self) -> Vec<usize> {
+        let weight = |index: &usize| self.waves[*index].wave.weight();
+        let all = 0..self.waves.len();
+        let decisive = if self.limit.is_some() { all.clone().max_by_key(weight) } else { all.clone().next_back() };
+
+        let mut ranking: Vec<usize> = all.collect();
+        order::sort_by_key(&mut ranking, |index| (Some(*index) != decisive, Reverse(weight(index))));
+        ranking
     }
 
-    fn part(&self, moves: Range<usize>, hold: f64) -> Part {
-        let quiet = |i: &usize| self.moves[*i].gap > 0.0 && !self.moves[*i].busy;
-        let first = moves.clone().find(quiet).unwrap_or(moves.end);
-        let last = moves.clone().rfind(quiet).map_or(first, |i| i + 1);
-        let passed: f64 = (first..last).filter(quiet).map(|i| self.moves[i].gap).sum();
-        let (first, last) = if passed < IDLE { (moves.end, moves.end) } else { (first, last) };
-        Part { told: moves.start..first, idle: first..last, rest: last..moves.end, hold }
+    /// The headlines if the `chosen` waves get their sentences.
+    fn parts(&self, chosen: &[usize], texts: &Texts) -> Vec<Part> {
+        let mut parts = vec![Part { start: 0, told: self.first.0, hold: self.first.1 }];
+        let waves: Vec<(usize, &Coming)> = self.waves.iter().enumerate().collect();
+
+        for together in waves.chunk_by(|(a, _), (b, _)| !chosen.contains(a) && !chosen.contains(b)) {
+            let (index, first) = together[0];
+            let (told, hold) = if together.len() > 1 {
+                let themes = together.iter().fold(Themes::default(), |themes, (_, coming)| themes.with(&coming.wave));
+                (Told::FastForward(themes), reading([themes.sentence(texts).as_str()]))
+            } else if self.limit.is_some() && chosen.first() == Some(&index) {
+                (Told::Explained, reading_of_wave(texts, &first.wave, Told::Explained))
+            } else {
+                (Told::Wave, first.seconds)
+            };
+            parts.push(Part { start: first.start, told, hold });
+        }
+        parts
     }
 
-    fn time(&self, part: &Part, ways: &mut [Way]) {
-        let flow = |moves: &Range<usize>| self.moves[moves.clone()].iter().map(|m| m.flow).sum::<f64>();
-        let mut stretch = |moves: &Range<usize>, seconds: f64, idle: bool| {
-            let all = flow(moves);
-            for way in &mut ways[moves.clone()] {
-                way.glide *= if all > 0.0 { seconds / all } else { 0.0 };
-                way.idle = idle;
-            }
-        };
-        let told = flow(&part.told);
-        let glide = told.min(ROUTINE.max(part.hold + SLACK)).max(part.hold.min(told * SLOWEST));
-        stretch(&part.told, glide, false);
-        if !part.idle.is_empty() {
-            stretch(&part.idle, self.idle, true);
-            stretch(&part.rest, flow(&part.rest).min(MAX_SECONDS), true);
+    fn timed(&self, parts: &[Part], texts: &Texts) -> Vec<Way> {
+        let mut ways = self.ways.clone();
+        let idle_seconds = reading([texts.t(Key::CaptionIdle).as_str()]);
+
+        for (index, part) in parts.iter().enumerate() {
+            let end = parts.get(index + 1).map_or(ways.len(), |next| next.start);
+            let idle = self.idle_ways(part, end).unwrap_or(end..end);
+            let longest = if self.limit.is_some() { ROUTINE.max(part.hold + SLACK) } else { f64::MAX };
+
+            fit(&mut ways[part.start..idle.start], part.told, part.hold, longest);
+            fit(&mut ways[idle.end..end], Told::Idle, 0.0, MAX_SECONDS);
+            fit(&mut ways[idle], Told::Idle, idle_seconds, idle_seconds);
         }
-        if let Some(way) = ways.get_mut(part.told.start) {
-            way.still = (part.hold - glide).max(0.0);
+        ways
+    }
+
+    /// The ways of a part in which a lesson only waits, if that takes long enough to say so.
+    fn idle_ways(&self, part: &Part, end: usize) -> Option<Range<usize>> {
+        if self.limit.is_none() || matches!(part.told, Told::FastForward(_)) {
+            return None;
         }
+
+        // The first way is for reading the headline.
+        let gap = |index: usize| self.ways[index].at - self.time_before(index);
+        let quiet = || (part.start + 1..end).filter(|index| !self.ways[*index].is_busy && gap(*index) > 0.0);
+        let ways = quiet().next()?..quiet().next_back()? + 1;
+        (quiet().map(gap).sum::<f64>() >= IDLE).then_some(ways)
     }
 }
 
-fn kind(event: &TraceEvent) -> Kind {
-    let note = if let TraceEvent::Note { what, .. } = event { Some(discriminant(what)) } else { None };
-    let step = if let TraceEvent::ProtocolStep { what, .. } = event { Some(what.kind) } else { None };
-    Kind(discriminant(event), note, step, weight(event))
+fn reading_of_wave(texts: &Texts, wave: &Wave, told: Told) -> f64 {
+    // The size of a quorum is one word, whatever it is.
+    let caption = headline::caption(texts, wave, 2);
+    reading([caption.text.as_str(), if told == Told::Explained { &caption.why } else { "" }])
 }
 
-/// The server that has made a step of its protocol.
-fn acting(event: &TraceEvent) -> Option<ServerId> {
-    match event {
-        TraceEvent::Note { server, .. } | TraceEvent::ProtocolStep { server, .. } => Some(*server),
-        _ => None,
-    }
+fn seconds_of(ways: &[Way]) -> f64 {
+    ways.iter().map(|way| way.seconds).sum()
 }
 
-/// How much an event matters in a lesson. The acknowledgement that completes a quorum matters more than the others.
-fn weight(event: &TraceEvent) -> u8 {
-    match event {
-        TraceEvent::Violation { .. } | TraceEvent::ProtocolViolation { .. } => 7,
-        TraceEvent::Note { what: ProtocolEvent::Acked { have, need, .. }, .. } if have == need => 5,
-        event => match importance(event) {
-            Importance::Quiet | Importance::Small => 0,
-            Importance::Step => 2,
-            Importance::Turn => 4,
-            Importance::Highlight => 6,
-        },
+/// Gives ways one headline, and slows or hastens them evenly until their seconds are within the limits.
+fn fit(ways: &mut [Way], told: Told, shortest: f64, longest: f64) {
+    let usual = seconds_of(ways);
+    let seconds = usual.max(shortest).min(longest);
+    let count = ways.len() as f64;
+
+    for way in ways {
+        way.seconds = seconds * if usual > 0.0 { way.seconds / usual } else { 1.0 / count };
+        way.told = told;
     }
 }

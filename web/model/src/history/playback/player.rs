@@ -1,11 +1,12 @@
 //! Plays a run. Between two moves the playhead travels from one simulated instant to the next, so that messages glide.
 //! How long that takes depends on what there is to see, not on the simulated time: important events stay longer on the
-//! screen, and quiet time is skipped. In lessons, [`pace`](crate::history::playback::pace) knows more about it.
+//! screen, and quiet time is skipped. [`pace`](crate::history::playback::pace) makes the run wait for a reader.
 
 use crate::history::importance::{Importance, importance};
 use crate::history::load::has_load;
-use crate::history::playback::pace::{FLIGHT, MAX_SECONDS, Pace, Preview, QUIET, reading_of_event};
+use crate::history::playback::pace::{Pace, Preview, Told, Way, flow, latency};
 use crate::history::playback::puzzle;
+use crate::history::playback::stride::Stride;
 use crate::history::timeline::{StepResult, Timeline};
 use crate::texts::Texts;
 use zebu_core::time::Instant;
@@ -18,6 +19,9 @@ const CATCH_UP: f64 = 0.28;
 
 /// Under load, a run plays in real time, and waits at an event for this share of the usual time.
 const HOLD_UNDER_LOAD: f64 = 0.3;
+
+/// A frame counts for at most so many seconds.
+const LONGEST_FRAME: f64 = 0.1;
 
 /// The slowest speed, as a power of two.
 pub const SLOWEST: i8 = -6;
@@ -33,21 +37,6 @@ struct Gap {
     still: f64,
     show: f64,
     gone: f64,
-    /// A lesson has nothing new to tell meanwhile.
-    idle: bool,
-}
-
-/// What the caption is about during playback.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Told {
-    /// The event at this moment.
-    Event(u64),
-    /// The same, with its reason.
-    Explained(u64),
-    /// Nothing has happened for a while.
-    Idle,
-    /// A passage has just begun, and nothing has happened in it.
-    Nothing,
 }
 
 /// Play, pause, speed and the position of the playhead.
@@ -63,11 +52,14 @@ pub struct Player {
     held: f64,
     /// Simulated microseconds skipped in the current quiet time.
     skipped: u64,
-    /// The pace of the current passage of a lesson, and the look ahead that finds it.
+    /// The pace of what comes next, and the look ahead that finds it.
     pace: Option<Pace>,
     preview: Option<Preview>,
-    /// What the caption of the passage is about.
     told: Told,
+    /// Playback time since the current wave began.
+    shown: f64,
+    /// What is left of a press of Step.
+    stride: Option<Stride>,
     /// The passage is over: playback time until that is said.
     ending: Option<f64>,
 }
@@ -76,8 +68,8 @@ pub struct Player {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Frame {
     pub moves: usize,
-    /// A passage of the scenario is over, and playback has paused.
-    pub ends_passage: bool,
+    /// A passage or a press of Step is over, and playback has paused.
+    pub has_paused: bool,
     /// Nothing will ever happen without a command.
     pub rests: bool,
 }
@@ -95,7 +87,9 @@ impl Player {
             skipped: 0,
             pace: None,
             preview: None,
-            told: Told::Nothing,
+            told: Told::Wave,
+            shown: 0.0,
+            stride: None,
             ending: None,
         }
     }
@@ -120,6 +114,7 @@ impl Player {
     }
 
     pub fn set_playing(&mut self, playing: bool) {
+        self.end_stride();
         self.playing = playing;
         self.skipped = 0;
         self.ending = None;
@@ -130,7 +125,7 @@ impl Player {
         self.ending.is_some()
     }
 
-    /// What the caption is about while a passage of a lesson plays.
+    /// What the headline says during playback.
     pub fn told(&self) -> Told {
         self.told
     }
@@ -167,14 +162,18 @@ impl Player {
         self.plan_again(timeline);
     }
 
-    /// Forgets the pace of the passage. The new one begins with time to read about the last event.
+    /// Forgets the pace. The new one begins with time to read about the current wave.
     pub fn plan_again(&mut self, timeline: &Timeline) {
-        (self.gap, self.pace, self.preview) = (None, None, None);
+        self.end_stride();
+        self.gap = None;
+        self.pace = None;
+        self.preview = None;
+        self.shown = 0.0;
 
         let moment = timeline.moment();
         let follows_command = timeline.commands().last().is_some_and(|(at, _)| *at == moment);
         let is_old = timeline.driver().begins_passage() && timeline.world().now() > Instant(0) && !follows_command;
-        self.told = if is_old { Told::Nothing } else { Told::Event(moment) };
+        self.told = if is_old { Told::Nothing } else { Told::Wave };
     }
 
     pub fn step(&mut self, timeline: &mut Timeline) -> Option<StepResult> {
@@ -185,9 +184,32 @@ impl Player {
         Some(happened)
     }
 
+    /// Plays a stride, and pauses at its end.
+    pub fn begin_stride(&mut self, stride: Stride) {
+        self.set_playing(true);
+        self.gap = None;
+        self.stride = Some(stride);
+    }
+
+    pub fn is_striding(&self) -> bool {
+        self.stride.is_some()
+    }
+
+    /// Goes to the end of the stride at once.
+    pub fn complete_stride(&mut self, timeline: &mut Timeline) {
+        self.play_stride(timeline, f64::INFINITY, usize::MAX);
+    }
+
+    fn end_stride(&mut self) {
+        if self.stride.take().is_some() {
+            self.playing = false;
+            self.gap = None;
+        }
+    }
+
     /// Advances playback by `dt` seconds. Makes at most `limit` moves, so that the page stays responsive at any speed.
-    pub fn frame(&mut self, timeline: &mut Timeline, texts: &Texts, dt: f64, limit: usize) -> Frame {
-        let mut frame = Frame::default();
+    /// `headlines` are the texts in which somebody reads about the waves, if anybody does.
+    pub fn frame(&mut self, timeline: &mut Timeline, headlines: Option<&Texts>, dt: f64, limit: usize) -> Frame {
         if let Some((_, gone)) = &mut self.glide {
             *gone += dt;
             if *gone >= CATCH_UP {
@@ -197,90 +219,132 @@ impl Player {
         if !self.playing {
             // While somebody reads, there is time to look at the next passage.
             if timeline.driver().begins_passage() {
-                self.knows_pace(timeline, texts, limit);
+                self.knows_pace(timeline, headlines, limit);
             }
-            return frame;
+            return Frame::default();
         }
-        let mut left = dt.min(0.1) * 2f64.powi(i32::from(self.speed));
-        if let Some(ending) = &mut self.ending {
-            *ending -= left;
-            if *ending <= 0.0 {
-                self.set_playing(false);
-                frame.ends_passage = true;
-            }
-            return frame;
+
+        let seconds = dt.min(LONGEST_FRAME) * 2f64.powi(i32::from(self.speed));
+        if self.is_striding() {
+            return self.play_stride(timeline, seconds, limit.saturating_mul(LOOK_AHEAD));
         }
-        if !self.knows_pace(timeline, texts, limit) {
-            return frame;
+        match self.ending {
+            Some(left) => Frame { has_paused: self.pause_in(left - seconds), ..Frame::default() },
+            None => self.play(timeline, headlines, seconds, limit),
         }
-        while frame.moves < limit {
-            let gap = match &mut self.gap {
-                Some(gap) => gap,
-                None => {
-                    let Some(gap) = self.next_gap(timeline) else {
-                        frame.rests = true;
-                        return frame;
-                    };
-                    self.gap.insert(gap)
-                }
-            };
-            if gap.idle && gap.gone + left >= gap.still {
-                self.told = Told::Idle;
+    }
+
+    /// Returns whether that is now.
+    fn pause_in(&mut self, seconds: f64) -> bool {
+        self.ending = Some(seconds);
+        if seconds <= 0.0 {
+            self.set_playing(false);
+        }
+        !self.playing
+    }
+
+    fn play_stride(&mut self, timeline: &mut Timeline, mut seconds: f64, limit: usize) -> Frame {
+        let mut frame = Frame::default();
+        while frame.moves < limit
+            && let Some(stride) = &mut self.stride
+        {
+            if self.gap.is_none() {
+                self.gap = stride.ways.pop_front().map(|way| Gap::along(way, self.head));
             }
-            if gap.gone + left < gap.still + gap.show {
-                gap.gone += left;
-                let share = if gap.gone > gap.still { (gap.gone - gap.still) / gap.show } else { 0.0 };
-                self.head = gap.from + (gap.to - gap.from) * share;
-                return frame;
-            }
-            left -= gap.still + gap.show - gap.gone;
-            self.head = gap.to;
-            self.gap = None;
-            let verdict = timeline.driver().verdict();
-            let was_over = timeline.driver().outcome().is_some();
-            let Some(happened) = timeline.step() else {
-                frame.rests = true;
-                return frame;
-            };
-            frame.moves += 1;
-            self.head = self.head.max(micros(timeline.world().now()));
-            self.held = most_important(&happened).seconds();
-            if self.held > 0.0 || timeline.is_busy() {
-                self.skipped = 0;
-            }
-            let moment = timeline.moment();
-            if let Some(pace) = self.pace.as_ref().filter(|pace| pace.shows(moment)) {
-                self.told = if pace.decisive == Some(moment) { Told::Explained(moment) } else { Told::Event(moment) };
-            }
-            if happened.moved.starts_step
-                || timeline.driver().outcome().is_some() != was_over
-                || puzzle::stops(timeline, verdict, &happened)
-            {
-                self.held = 0.0;
-                self.ending = self.pace.take().map(|pace| pace.end).filter(|seconds| *seconds > 0.0);
-                if self.ending.is_none() {
-                    self.set_playing(false);
-                    frame.ends_passage = true;
-                }
-                return frame;
+            let is_at_stop = stride.ways.is_empty();
+            let Some(left) = self.cross_gap(seconds) else { break };
+            seconds = left;
+
+            if is_at_stop || timeline.step().is_none() {
+                self.plan_again(timeline);
+                frame.has_paused = true;
+            } else {
+                frame.moves += 1;
             }
         }
         frame
     }
 
-    /// Whether it is known how fast to play. A passage of a lesson is looked at before, a part in each frame.
-    fn knows_pace(&mut self, timeline: &Timeline, texts: &Texts, limit: usize) -> bool {
-        if timeline.driver().scenario().is_none() || timeline.driver().outcome().is_some() {
-            (self.pace, self.preview) = (None, None);
-            return true;
+    fn play(&mut self, timeline: &mut Timeline, headlines: Option<&Texts>, mut seconds: f64, limit: usize) -> Frame {
+        let mut frame = Frame::default();
+        while frame.moves < limit {
+            if self.gap.is_none() {
+                if !self.knows_pace(timeline, headlines, limit) {
+                    break;
+                }
+                let Some(gap) = self.next_gap(timeline) else { return Frame { rests: true, ..frame } };
+                self.gap = Some(gap);
+            }
+            let Some(left) = self.cross_gap(seconds) else { break };
+            seconds = left;
+
+            let verdict = timeline.driver().verdict();
+            let was_over = timeline.driver().outcome().is_some();
+            let Some(happened) = timeline.step() else { return Frame { rests: true, ..frame } };
+            frame.moves += 1;
+            self.note_move(timeline, &happened);
+
+            let ends_passage = happened.moved.starts_step || timeline.driver().outcome().is_some() != was_over;
+            if ends_passage || puzzle::stops(timeline, verdict, &happened) {
+                let last_way = if ends_passage { self.way(timeline) } else { None };
+                self.held = 0.0;
+                frame.has_paused = self.pause_in(last_way.map_or(0.0, |way| way.seconds));
+                break;
+            }
         }
-        if self.pace.as_ref().is_some_and(|pace| pace.after(timeline.moment()).is_some()) {
+        frame
+    }
+
+    /// Moves the playhead for so many seconds. Returns those that are left when it has reached the next move.
+    fn cross_gap(&mut self, seconds: f64) -> Option<f64> {
+        let gap = self.gap.as_mut()?;
+        let needed = gap.still + gap.show - gap.gone;
+        self.shown += seconds.min(needed);
+
+        if seconds < needed {
+            gap.gone += seconds;
+            let share = if gap.gone > gap.still { (gap.gone - gap.still) / gap.show } else { 0.0 };
+            self.head = gap.from + (gap.to - gap.from) * share;
+            return None;
+        }
+
+        self.head = gap.to;
+        self.gap = None;
+        Some(seconds - needed)
+    }
+
+    fn note_move(&mut self, timeline: &Timeline, happened: &StepResult) {
+        self.head = self.head.max(micros(timeline.world().now()));
+        self.held = most_important(happened).seconds();
+        if self.held > 0.0 || timeline.is_busy() {
+            self.skipped = 0;
+        }
+
+        let moment = timeline.moment();
+        if timeline.history().waves().upto(moment).last().is_some_and(|wave| wave.moment == moment) {
+            self.shown = 0.0;
+        }
+        self.told = self.way(timeline).map_or(Told::Wave, |way| way.told);
+    }
+
+    fn way(&self, timeline: &Timeline) -> Option<Way> {
+        self.pace.as_ref()?.after(timeline.moment()).copied()
+    }
+
+    /// Whether it is known how fast to play. What comes is looked at before, a part in each frame.
+    fn knows_pace(&mut self, timeline: &Timeline, headlines: Option<&Texts>, limit: usize) -> bool {
+        if self.pace.as_ref().is_some_and(|pace| pace.goes_on_after(timeline.moment())) {
             return true;
         }
 
-        let last = timeline.history().caption_at(timeline.moment()).filter(|_| self.told != Told::Nothing);
-        let hold = last.map_or(0.0, |entry| reading_of_event(texts, &entry.what, false));
-        let preview = self.preview.get_or_insert_with(|| Preview::new(timeline, texts, hold));
+        self.pace = None;
+        let Some(texts) = headlines else { return true };
+        if plays_in_real_time(timeline) || next_move_time(timeline).is_none() {
+            return true;
+        }
+
+        let preview =
+            self.preview.get_or_insert_with(|| Preview::new(timeline, texts, self.head, self.told, self.shown));
         self.pace = preview.advance(texts, limit.saturating_mul(LOOK_AHEAD));
         if self.pace.is_some() {
             self.preview = None;
@@ -290,31 +354,42 @@ impl Player {
 
     fn next_gap(&mut self, timeline: &Timeline) -> Option<Gap> {
         let world = timeline.world();
-        // Even if nothing happens by itself, a scenario may still give a command.
-        let waits = || timeline.driver().scenario().is_some() && timeline.driver().outcome().is_none();
-        let to = micros(world.next_event_time().or_else(|| waits().then(|| world.now()))?);
+        let to = micros(next_move_time(timeline)?);
         let from = self.head.max(micros(world.now())).min(to);
-        let latency = world.spec().latency;
-        let nominal = (latency.min_us.saturating_add(latency.max_us) / 2).max(1) as f64;
-        let scaled = (to - from) / nominal * FLIGHT;
-        if let Some(way) = self.pace.as_ref().and_then(|pace| pace.after(timeline.moment())) {
-            if way.idle && scaled > QUIET * 2.0 {
-                self.skipped += (to - from) as u64;
-            }
-            let to = way.at.max(from);
-            return Some(Gap { from, to, still: way.still, show: way.glide, gone: 0.0, idle: way.idle });
-        }
-        if has_load(world) {
-            let (still, show) = (self.held * HOLD_UNDER_LOAD, (to - from) / 1e6);
-            return Some(Gap { from, to, still, show, gone: 0.0, idle: false });
+        if plays_in_real_time(timeline) {
+            return Some(Gap { from, to, still: self.held * HOLD_UNDER_LOAD, show: (to - from) / 1e6, gone: 0.0 });
         }
 
-        let flow = if timeline.is_busy() { scaled.min(MAX_SECONDS) } else { (scaled * 0.4).min(QUIET) };
-        if !timeline.is_busy() && scaled > QUIET * 2.0 {
+        let is_busy = timeline.is_busy();
+        if !is_busy && to - from > latency(world) {
             self.skipped += (to - from) as u64;
         }
-        Some(Gap { from, to, still: 0.0, show: puzzle::seconds(timeline, flow, self.held), gone: 0.0, idle: false })
+        Some(match self.way(timeline) {
+            Some(way) => Gap::along(Way { seconds: puzzle::seconds(timeline, way.seconds), ..way }, from),
+            None => Gap { from, to, still: 0.0, show: flow(world, to - from, is_busy).max(self.held), gone: 0.0 },
+        })
     }
+}
+
+impl Gap {
+    fn along(way: Way, from: f64) -> Gap {
+        Gap { from, to: way.at.max(from), still: 0.0, show: way.seconds, gone: 0.0 }
+    }
+}
+
+/// A deployment does, unless it is in a lesson: its point is how long an outage takes.
+pub fn plays_in_real_time(timeline: &Timeline) -> bool {
+    has_load(timeline.world()) && !has_steps(timeline)
+}
+
+/// Even if nothing happens by itself, a scenario may still give a command.
+fn next_move_time(timeline: &Timeline) -> Option<Instant> {
+    let world = timeline.world();
+    world.next_event_time().or_else(|| has_steps(timeline).then(|| world.now()))
+}
+
+fn has_steps(timeline: &Timeline) -> bool {
+    timeline.driver().scenario().is_some() && timeline.driver().outcome().is_none()
 }
 
 /// A speed that is a power of two, as text: `×2`, `×1/4`.
@@ -352,7 +427,7 @@ mod tests {
     fn play(player: &mut Player, timeline: &mut Timeline, seconds: f64) -> usize {
         let mut moves = 0;
         for _ in 0..(seconds * 60.0) as usize {
-            moves += player.frame(timeline, &english(), 1.0 / 60.0, 60).moves;
+            moves += player.frame(timeline, Some(&english()), 1.0 / 60.0, 60).moves;
         }
         moves
     }
@@ -364,7 +439,7 @@ mod tests {
         let mut clock = 0.0;
         while clock < 30.0 {
             let before = timeline.history().entries().len();
-            player.frame(&mut timeline, &english(), 1.0 / 60.0, 60);
+            player.frame(&mut timeline, Some(&english()), 1.0 / 60.0, 60);
             clock += 1.0 / 60.0;
             for e in &timeline.history().entries()[before..] {
                 if e.importance >= Importance::Turn && seen.last().is_none_or(|(_, t)| *t != clock) {
@@ -385,7 +460,7 @@ mod tests {
             let (mut player, mut timeline) = fresh();
             player.set_speed(speed);
             while timeline.moment() < 200 {
-                player.frame(&mut timeline, &english(), 0.1, 60);
+                player.frame(&mut timeline, Some(&english()), 0.1, 60);
             }
             timeline.seek(200);
             ends.push(timeline.world().digest());
@@ -421,7 +496,7 @@ mod tests {
         let (mut player, mut timeline) = fresh();
         let mut last = 0.0;
         for _ in 0..1200 {
-            player.frame(&mut timeline, &english(), 1.0 / 60.0, 60);
+            player.frame(&mut timeline, Some(&english()), 1.0 / 60.0, 60);
             assert!(player.head() >= last);
             last = player.head();
             if let Some(next) = timeline.world().next_event_time() {

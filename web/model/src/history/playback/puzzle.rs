@@ -13,14 +13,14 @@ const SPEED_UP: f64 = 12.0;
 /// How much faster the run is played while a goal only has to last.
 const SPEED_UP_WHILE_HOLDING: f64 = 4.0;
 
-/// The seconds to the next event, if messages usually take `flow` and the last event stays for `held`.
-pub(super) fn seconds(timeline: &Timeline, flow: f64, held: f64) -> f64 {
-    let Some(referee) = timeline.driver().referee() else { return flow.max(held) };
+/// The seconds to the next event, if it usually takes `flow`.
+pub(super) fn seconds(timeline: &Timeline, flow: f64) -> f64 {
+    let Some(referee) = timeline.driver().referee() else { return flow };
     let (now, last) = (timeline.world().now(), timeline.history().caption_at(timeline.moment()));
     let is_settled = last.is_some_and(|entry| now.0.saturating_sub(entry.at.0) > SETTLED);
     let is_holding = referee.verdict == Verdict::Open && referee.progress(now).is_some();
 
-    let seconds = held.max(if is_settled { flow / SPEED_UP } else { flow });
+    let seconds = if is_settled { flow / SPEED_UP } else { flow };
     if is_holding { seconds / SPEED_UP_WHILE_HOLDING } else { seconds }
 }
 

@@ -62,6 +62,11 @@ impl State {
                 self.pause();
                 self.next_reaction();
             }
+            Action::NextWave => {
+                self.pause();
+                self.next_reaction();
+            }
+            Action::PreviousWave => _ = self.move_following(Following::previous_reaction),
             // The reaction that has ended the last passage has been read.
             Action::Play | Action::Toggle if self.passage().is_some_and(|passage| passage.next.is_some()) => {
                 self.playback.play();
@@ -80,9 +85,12 @@ impl State {
         self.move_following(|following, playback, viewpoint| Some(following.next_reaction(playback, viewpoint)));
     }
 
-    /// With reduced motion, a message arrives without travelling.
-    pub fn skip_travel(&mut self) {
+    /// With reduced motion, a message arrives without travelling. Returns whether the run has moved.
+    pub fn skip_travel(&mut self) -> bool {
+        let before = self.timeline().moment();
+        let has_stopped = self.complete_stride();
         self.move_following(|following, playback, viewpoint| Some(following.skip_travel(playback, viewpoint)));
+        has_stopped || self.timeline().moment() != before
     }
 
     /// Lends the run to the part that follows messages, and does what it asks for. Returns whether it has acted.

@@ -15,18 +15,6 @@ const PER_FRAME: u64 = 8;
 const RUNS_PER_FRAME: usize = 3;
 
 impl State {
-    /// Plays a frame, and lets its time pass for the caption.
-    pub(super) fn narrated_frame(&mut self, seconds: f64, limit: usize) -> bool {
-        let told = self.narrator().told();
-        let commentary = self.narrator().current_commentary();
-        let before = self.playback.timeline.world().now();
-        let has_moved = self.frame(seconds, limit);
-
-        self.playback.commentary =
-            commentary.and_then(|commentary| self.narrator().after_frame(commentary, seconds, before));
-        has_moved || told != self.narrator().told()
-    }
-
     pub(super) fn welcome_frame(&mut self, seconds: f64, limit: usize) -> bool {
         let Some(welcome) = self.mode.welcome_mut() else { return false };
         match welcome.frame(&self.playback, seconds) {
@@ -45,7 +33,7 @@ impl State {
     }
 
     /// `limit` is the number of moves that playback may make.
-    fn frame(&mut self, seconds: f64, limit: usize) -> bool {
+    pub(super) fn frame(&mut self, seconds: f64, limit: usize) -> bool {
         if self.continue_search() {
             return true;
         }
@@ -78,7 +66,9 @@ impl State {
             return true;
         }
 
-        let frame = self.playback.player.frame(&mut self.playback.timeline, &self.texts, seconds, limit);
+        // The first screen has a sentence of its own.
+        let headlines = self.mode.welcome().is_none().then_some(&*self.texts);
+        let frame = self.playback.player.frame(&mut self.playback.timeline, headlines, seconds, limit);
         if frame.rests
             && let Some(live) = self.mode.live_mut()
         {
@@ -90,14 +80,14 @@ impl State {
             return true;
         }
 
-        self.playback.stale |= frame.moves > 0 || frame.ends_passage;
-        if frame.ends_passage {
+        self.playback.stale |= frame.moves > 0 || frame.has_paused;
+        if frame.has_paused {
             self.playback.begin_captions();
             self.refresh();
         } else if frame.moves > 0 {
             self.playback.refresh_flights();
         }
-        frame.moves > 0 || frame.ends_passage
+        frame.moves > 0 || frame.has_paused
     }
 
     pub(super) fn start_search(&mut self, broken: Option<BrokenRule>, bug: Option<PublishedBug>) {

@@ -15,4 +15,5 @@ mod opening;
 mod reduce;
 mod saved_runs;
 mod scripted;
+mod waves;
 mod welcome;

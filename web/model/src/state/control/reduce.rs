@@ -35,7 +35,7 @@ impl State {
         match action {
             // Nothing is missed behind the course.
             Action::Frame(..) if self.location().is_covered() && self.goal().is_none() => return false,
-            Action::Frame(dt, limit) => return self.narrated_frame(dt, limit),
+            Action::Frame(dt, limit) => return self.frame(dt, limit),
             Action::Live(action) => return self.reduce_live(action),
             Action::Time(TimeAction::Hover(Some(_))) if self.playback.timeline.is_large() => return false,
 
@@ -56,8 +56,10 @@ impl State {
             Action::Pause => self.pause(),
             Action::Toggle if self.playback.player.is_playing() => self.pause(),
             Action::Toggle => self.playback.play(),
-            Action::Step | Action::NextWave => self.step_forward(),
-            Action::StepBack | Action::PreviousWave => self.pause_at(self.playback.timeline.moment().saturating_sub(1)),
+            Action::NextWave => self.next_wave(),
+            Action::PreviousWave => self.previous_wave(),
+            Action::Step => self.step_forward(),
+            Action::StepBack => self.pause_at(self.playback.timeline.moment().saturating_sub(1)),
             Action::NextMilestone => self.until(Goal::Milestone),
             // Only following takes these.
             Action::NextMessage | Action::Follow(_) | Action::Decide(_) => return false,

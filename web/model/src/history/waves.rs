@@ -1,0 +1,304 @@
+//! Divides a run into waves: like messages and their like effects. A wave begins with the first event of its kind, and
+//! lasts until the next wave begins. Late events of an earlier kind begin nothing. Only the past decides, so each moment
+//! has its wave, however the run got there.
+
+use crate::history::importance::{Importance, importance};
+use crate::history::load::is_routine;
+use std::mem::discriminant;
+use std::rc::Rc;
+use std::time::Duration;
+use zebu_core::collections::order;
+use zebu_core::id::Zxid;
+use zebu_core::protocol_event::{ProtocolEvent, StandDown, SyncKind};
+use zebu_core::time::Instant;
+use zebu_core::typed::message::{MessageKind, Subject, Transaction};
+use zebu_core::typed::trace::{SessionChange, TraceEvent, TraceRecord};
+
+/// For so long after the start of a wave, a like event belongs to it.
+pub const WAVE_LENGTH: Duration = Duration::from_millis(500);
+
+/// How many waves back a like one is looked for.
+const LOOK_BACK: usize = 48;
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct Wave {
+    /// The moment of its first event.
+    pub moment: u64,
+    pub at: Instant,
+    pub kind: WaveKind,
+    pub event: Rc<TraceEvent>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub enum WaveKind {
+    Write(WriteStep, Zxid, Rc<Transaction>),
+    Failover(FailoverStep),
+    /// A fault, a repair, or another command.
+    Intervention,
+    /// Its first event says all: one of a client, or a step of another protocol.
+    Other,
+}
+
+/// The waves of a write, in their order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum WriteStep {
+    Proposal,
+    Acks,
+    Commit,
+    Application,
+}
+
+/// The waves of an election and its recovery, in their order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum FailoverStep {
+    FirstVotes,
+    BetterVotes,
+    Majority,
+    Elected,
+    NewEpoch,
+    Promises,
+    Sync(Repair),
+    Stored,
+    Established,
+    Serving,
+}
+
+/// How a log is made equal to the leader's. A more drastic way gets a wave of its own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Repair {
+    Append,
+    Truncate,
+    Replace,
+}
+
+/// The waves of a run, oldest first. Of several that begin with one move, the weightiest is last.
+#[derive(Clone, Debug, Default)]
+pub struct Waves(Vec<Wave>);
+
+impl Wave {
+    /// How much it matters to a viewer.
+    pub fn weight(&self) -> u8 {
+        match (&self.kind, &*self.event) {
+            (_, TraceEvent::Violation { .. } | TraceEvent::ProtocolViolation { .. }) => 7,
+            (WaveKind::Write(WriteStep::Commit, ..), _) => 5,
+            (WaveKind::Intervention, TraceEvent::Started { .. }) => 4,
+            (_, event) => match importance(event) {
+                Importance::Quiet | Importance::Small => 1,
+                Importance::Step => 2,
+                Importance::Turn => 4,
+                Importance::Highlight => 6,
+            },
+        }
+    }
+
+    fn note(&self) -> Option<&ProtocolEvent> {
+        note_of(&self.event)
+    }
+}
+
+impl Waves {
+    /// Takes the records of one move or command. The writes of a steady load have no waves.
+    pub(super) fn record(&mut self, records: &[TraceRecord], moment: u64, has_load: bool) {
+        let known = self.0.len();
+        for record in records.iter().filter(|record| !has_load || !is_routine(&record.event)) {
+            if let Some(kind) = self.begun_by(record, records) {
+                let event = deciding_ack(&kind, records).unwrap_or(&record.event);
+                self.0.push(Wave { moment, at: record.at, kind, event: Rc::new(event.clone()) });
+            }
+        }
+        order::sort_by_key(&mut self.0[known..], Wave::weight);
+    }
+
+    /// Those that have begun up to a moment.
+    pub fn upto(&self, moment: u64) -> &[Wave] {
+        &self.0[..self.0.partition_point(|wave| wave.moment <= moment)]
+    }
+
+    /// As much as is needed to go on from a moment.
+    pub(super) fn recent(&self, moment: u64) -> Waves {
+        let past = self.upto(moment);
+        Waves(past[past.len().saturating_sub(LOOK_BACK)..].to_vec())
+    }
+
+    pub(super) fn forget_after(&mut self, moment: u64) {
+        self.0.truncate(self.upto(moment).len());
+    }
+
+    pub(super) fn bytes(&self) -> usize {
+        self.0.len() * (size_of::<Wave>() + size_of::<TraceEvent>())
+    }
+
+    fn newest_first(&self) -> impl Iterator<Item = &Wave> {
+        self.0.iter().rev().take(LOOK_BACK)
+    }
+
+    /// The waves that an event at this time can belong to, newest first. After an intervention, everything is news.
+    fn open_at(&self, at: Instant) -> impl Iterator<Item = &Wave> {
+        self.newest_first()
+            .take_while(move |wave| at.since(wave.at) < WAVE_LENGTH && wave.kind != WaveKind::Intervention)
+    }
+
+    fn begun_by(&self, record: &TraceRecord, of_move: &[TraceRecord]) -> Option<WaveKind> {
+        if let Some(step) = failover_step(&record.event) {
+            return self.advances_failover(step, record).then_some(WaveKind::Failover(step));
+        }
+
+        match &record.event {
+            TraceEvent::Note { what: ProtocolEvent::Proposed { zxid }, .. } => self.proposal(*zxid, record.at, of_move),
+            TraceEvent::Note { what: ProtocolEvent::Committed { zxid }, .. } => {
+                self.next_of_write(WriteStep::Commit, *zxid).or_else(|| self.application(*zxid, record.at))
+            }
+            TraceEvent::Sent { message, .. } if message.kind == MessageKind::Ack => {
+                self.next_of_write(WriteStep::Acks, message.subject.zxid()?)
+            }
+            event if importance(event) < Importance::Step || self.is_side_effect(record) => None,
+            _ if is_intervention(record) => Some(WaveKind::Intervention),
+            event => self.open_at(record.at).all(|wave| !is_like(&wave.event, event)).then_some(WaveKind::Other),
+        }
+    }
+
+    fn advances_failover(&self, step: FailoverStep, record: &TraceRecord) -> bool {
+        use ProtocolEvent::{Elected, EpochProposed, Established, QuorumOfVotes, VoteAdopted};
+
+        let latest = self.open_at(record.at).find_map(|wave| match wave.kind {
+            WaveKind::Failover(reached) => Some((reached, wave.note())),
+            WaveKind::Write(..) | WaveKind::Intervention | WaveKind::Other => None,
+        });
+        let Some((reached, note)) = latest else { return true };
+
+        match (note, note_of(&record.event)) {
+            (_, Some(Elected { .. } | EpochProposed { .. } | Established { .. })) => true,
+            // A majority doesn't last if a better vote turns up.
+            (Some(QuorumOfVotes { vote: counted, .. }), Some(VoteAdopted { vote, .. })) => vote > counted,
+            _ if step == FailoverStep::FirstVotes => reached > FailoverStep::BetterVotes,
+            _ => step > reached,
+        }
+    }
+
+    /// The transactions of sessions have no waves. Of writes that travel together, the first stands for all.
+    fn proposal(&self, zxid: Zxid, at: Instant, of_move: &[TraceRecord]) -> Option<WaveKind> {
+        let transaction = of_move.iter().find_map(|record| {
+            let TraceEvent::Sent { message, .. } = &record.event else { return None };
+            let Subject::Entry(sent, transaction) = &message.subject else { return None };
+            (*sent == zxid).then_some(transaction)
+        })?;
+
+        let joins =
+            self.open_at(at).next().is_some_and(|wave| matches!(wave.kind, WaveKind::Write(WriteStep::Proposal, ..)));
+        let is_told = !joins && !transaction.is_session();
+        is_told.then(|| WaveKind::Write(WriteStep::Proposal, zxid, Rc::new(transaction.clone())))
+    }
+
+    /// `None` if the write has come so far already. What a later leader does with it is a part of the recovery.
+    fn next_of_write(&self, step: WriteStep, zxid: Zxid) -> Option<WaveKind> {
+        let mut of_leader =
+            self.newest_first().take_while(|wave| wave.kind != WaveKind::Failover(FailoverStep::NewEpoch));
+        let (reached, transaction) = of_leader.find_map(|wave| match &wave.kind {
+            WaveKind::Write(reached, known, transaction) if *known == zxid => Some((*reached, transaction)),
+            _ => None,
+        })?;
+        (step > reached).then(|| WaveKind::Write(step, zxid, transaction.clone()))
+    }
+
+    /// It is only news straight after the commit, and not when the client has its answer.
+    fn application(&self, zxid: Zxid, at: Instant) -> Option<WaveKind> {
+        match self.open_at(at).next()?.kind {
+            WaveKind::Write(WriteStep::Commit, committed, _) if committed == zxid => {
+                self.next_of_write(WriteStep::Application, zxid)
+            }
+            _ => None,
+        }
+    }
+
+    /// Whether the event comes with a wave that another event begins.
+    fn is_side_effect(&self, record: &TraceRecord) -> bool {
+        use ProtocolEvent::{Acked, Elected, EpochAccepted, EpochAgreed, Syncing};
+
+        match &record.event {
+            TraceEvent::Note { what, .. } => {
+                matches!(
+                    what,
+                    Acked { .. } | Elected { .. } | EpochAccepted { .. } | EpochAgreed { .. } | Syncing { .. }
+                )
+            }
+            TraceEvent::Serving { .. } => true,
+            TraceEvent::Session { what: SessionChange::Disconnected, .. } => {
+                self.0.last().is_some_and(|last| record.at.since(last.at) < WAVE_LENGTH)
+            }
+            _ => false,
+        }
+    }
+}
+
+/// Whether another server or client does the same as in the first event.
+fn is_like(first: &TraceEvent, event: &TraceEvent) -> bool {
+    use TraceEvent::{Note, ProtocolStep, Session, Started, WatchFired};
+
+    match (first, event) {
+        (ProtocolStep { server: a, what: x }, ProtocolStep { server: b, what: y }) => {
+            a != b && (x.kind, x.raft, &x.id) == (y.kind, y.raft, &y.id)
+        }
+        (
+            Note { what: ProtocolEvent::SessionExpired { .. }, .. },
+            Note { what: ProtocolEvent::SessionExpired { .. }, .. },
+        ) => true,
+        (Note { server: a, what: x }, Note { server: b, what: y }) => a != b && x == y,
+        (WatchFired { client: a, path: x, .. }, WatchFired { client: b, path: y, .. }) => a != b && x == y,
+        (Session { client: a, what: x, .. }, Session { client: b, what: y, .. }) => {
+            a != b && discriminant(x) == discriminant(y)
+        }
+        (Started { .. }, Started { .. }) => true,
+        _ => false,
+    }
+}
+
+fn is_intervention(record: &TraceRecord) -> bool {
+    use TraceEvent::{Command, Halted, Paused, Resumed, Started, Stopped};
+
+    match record.event {
+        Started { .. } => record.at > Instant::ZERO,
+        Command { .. } | Stopped { .. } | Halted { .. } | Paused { .. } | Resumed { .. } => true,
+        _ => false,
+    }
+}
+
+fn failover_step(event: &TraceEvent) -> Option<FailoverStep> {
+    Some(match event {
+        TraceEvent::Note { server, what } => match what {
+            ProtocolEvent::StoodDown { why: StandDown::LeaderGone | StandDown::LeaderSilent }
+            | ProtocolEvent::ElectionStarted { .. } => FailoverStep::FirstVotes,
+            ProtocolEvent::VoteAdopted { .. } => FailoverStep::BetterVotes,
+            ProtocolEvent::QuorumOfVotes { .. } => FailoverStep::Majority,
+            ProtocolEvent::Elected { leader, .. } if leader == server => FailoverStep::Elected,
+            ProtocolEvent::JoinsLeader { .. } => FailoverStep::Elected,
+            ProtocolEvent::EpochProposed { .. } => FailoverStep::NewEpoch,
+            ProtocolEvent::SyncPlanned { kind, .. } | ProtocolEvent::SyncsFromDisk { kind, .. } => {
+                FailoverStep::Sync(match kind {
+                    SyncKind::Diff => Repair::Append,
+                    SyncKind::Trunc => Repair::Truncate,
+                    SyncKind::Snap => Repair::Replace,
+                })
+            }
+            ProtocolEvent::Established { .. } => FailoverStep::Established,
+            _ => return None,
+        },
+        TraceEvent::Sent { message, .. } => match (message.kind, &message.subject) {
+            (MessageKind::AckEpoch, _) => FailoverStep::Promises,
+            (MessageKind::Ack, Subject::Zxid(zxid)) if zxid.counter() == 0 => FailoverStep::Stored,
+            _ => return None,
+        },
+        TraceEvent::Delivered { message, .. } if message.kind == MessageKind::UpToDate => FailoverStep::Serving,
+        _ => return None,
+    })
+}
+
+/// The ACK that has led to a commit says how many servers have the write.
+fn deciding_ack<'a>(kind: &WaveKind, of_move: &'a [TraceRecord]) -> Option<&'a TraceEvent> {
+    let WaveKind::Write(WriteStep::Commit, committed, _) = kind else { return None };
+    let mut events = of_move.iter().map(|record| &record.event);
+    events.rfind(|event| matches!(note_of(event), Some(ProtocolEvent::Acked { zxid, .. }) if zxid == committed))
+}
+
+fn note_of(event: &TraceEvent) -> Option<&ProtocolEvent> {
+    if let TraceEvent::Note { what, .. } = event { Some(what) } else { None }
+}

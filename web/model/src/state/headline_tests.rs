@@ -1,0 +1,164 @@
+//! The headline is true of the moment that is drawn. The judge here reads only its words and the view.
+
+use super::wave_tests::{ask, with_client};
+use crate::action::Action;
+use crate::state::{State, welcome};
+use crate::texts::Lang;
+use zebu_core::collections::BTreeSet;
+use zebu_core::id::ServerId;
+use zebu_core::rng::Rng;
+use zebu_core::sim::command::Command;
+use zebu_core::typed::view::{DisplayState, LogCell, ServerView, WorldView};
+
+/// A headline, and the moment that it stands above.
+struct Claim<'a> {
+    words: &'a str,
+    view: &'a WorldView,
+}
+
+type Condition = fn(&Claim<'_>) -> bool;
+
+/// What has to hold while a headline has these words.
+const CONDITIONS: [(&str, Condition); 19] = [
+    ("The leader proposes", |claim| claim.acks().is_some_and(|acks| acks <= 1)),
+    ("Followers store", |claim| claim.copies(|cell| cell.synced) > 0 && claim.copies(|cell| cell.committed) == 0),
+    ("is committed", |claim| {
+        claim.copies(|cell| cell.synced) >= claim.quorum() && claim.copies(|cell| cell.committed) > 0
+    }),
+    ("Followers apply", |claim| claim.copies(|cell| cell.committed) > 1),
+    ("is down", |claim| claim.server().state == DisplayState::Down),
+    (" starts.", |claim| claim.server().state != DisplayState::Down),
+    ("gives up its role", |claim| !claim.server().serving),
+    ("first votes for itself", |claim| claim.has_unsettled_server()),
+    ("hears a better vote", |claim| claim.has_unsettled_server()),
+    ("has counted a majority", |claim| claim.server().vote.is_some_and(|vote| vote.leader.0 == claim.number(1))),
+    ("wins the election", |claim| claim.server().state == DisplayState::Leading && !claim.server().serving),
+    ("proposes epoch", |claim| claim.server().state == DisplayState::Leading && !claim.server().serving),
+    ("promises its epoch", |claim| claim.has_unsettled_server()),
+    ("compares logs", |claim| claim.has_unsettled_server()),
+    ("has the leader's log", |claim| claim.has_unsettled_server()),
+    ("accepts writes", |claim| claim.server().serving && claim.server().epoch.0 == claim.number(1)),
+    ("serves clients", |claim| claim.view.servers.iter().any(|server| server.serving)),
+    ("elect a new leader", |claim| claim.view.servers.iter().all(|server| server.state != DisplayState::Leading)),
+    ("is elected", |claim| claim.server().state == DisplayState::Leading && !claim.server().serving),
+];
+
+const JARGON: [&str; 9] = ["INFO", "UPTODATE", "NEWLEADER", "ACK", "DIFF", "TRUNC", "SNAP", "gets a response", "{"];
+
+impl Claim<'_> {
+    fn number(&self, index: usize) -> i64 {
+        self.words.split([' ', '.', ',']).filter_map(|word| word.parse().ok()).nth(index).unwrap()
+    }
+
+    fn server(&self) -> &ServerView {
+        self.view.servers.iter().find(|server| server.id.0 == self.number(0)).unwrap()
+    }
+
+    fn quorum(&self) -> usize {
+        self.view.servers.len() / 2 + 1
+    }
+
+    fn has_unsettled_server(&self) -> bool {
+        self.view.servers.iter().any(|server| server.state != DisplayState::Down && !server.serving)
+    }
+
+    /// The entries of all logs that it names.
+    fn cells(&self) -> impl Iterator<Item = &LogCell> {
+        let cells = self.view.servers.iter().flat_map(|server| &server.log);
+        cells.filter(|cell| self.words.split([' ', '.', ',']).any(|word| word == cell.transaction.label()))
+    }
+
+    fn copies(&self, counts: fn(&LogCell) -> bool) -> usize {
+        self.cells().filter(|cell| counts(cell)).count()
+    }
+
+    fn acks(&self) -> Option<usize> {
+        let zxid = self.cells().next()?.zxid;
+        let mut open = self.view.servers.iter().flat_map(|server| &server.outstanding);
+        open.find(|(open, _)| *open == zxid).map(|(_, acks)| acks.len())
+    }
+}
+
+/// Plays a frame, and judges its headline. Returns the words that it knew.
+fn judged_frame(state: &mut State) -> Option<&'static str> {
+    state.reduce(Action::Frame(0.1, 60));
+    state.look();
+    let words = match state.mode.welcome() {
+        Some(_) => welcome::sentence(&state.playback, &state.texts),
+        None => state.narrator().caption().text,
+    };
+
+    let has_zxid = words.as_bytes().windows(2).any(|pair| pair[0] == b':' && pair[1].is_ascii_digit());
+    assert!(!has_zxid && !JARGON.iter().any(|term| words.contains(term)), "{words}");
+
+    let (known, holds) = CONDITIONS.iter().find(|(known, _)| words.contains(known))?;
+    assert!(holds(&Claim { words: &words, view: state.view() }), "{words} at {}", state.location().address());
+    Some(known)
+}
+
+fn disturb(state: &mut State, dice: &mut Rng, value: usize) {
+    let any = ServerId(dice.between(1, 5).cast_signed());
+    let leader = state.playback.leader().map_or(any, |leader| leader.id);
+    let stopped = state.view().servers.iter().find(|server| server.state == DisplayState::Down).map(|server| server.id);
+
+    match (dice.below(8), stopped) {
+        (0 | 1, Some(server)) => state.act(Action::Command(Command::Restart { server })),
+        (0 | 1, None) => state.act(Action::Command(Command::Kill { server: leader })),
+        (2, _) => state.act(Action::Command(Command::Cut { from: leader, to: any, both: true })),
+        (3, _) => state.act(Action::Partition("1,2,3 | 4,5".into())),
+        (4, _) => state.act(Action::Command(Command::HealAll)),
+        _ => ask(state, &format!("set /x v{value}")),
+    }
+}
+
+#[test]
+fn the_headline_is_true_in_every_frame_of_runs_with_faults() {
+    let mut judged = BTreeSet::new();
+    for seed in 1..=10 {
+        for (speed, most_frames) in [(0, 350), (6, 12)] {
+            let mut state = with_client(&format!("seed={seed}"));
+            let mut dice = Rng::new(seed);
+            state.act(Action::Faster(speed));
+            state.act(Action::Play);
+
+            for round in 0..10 {
+                disturb(&mut state, &mut dice, round);
+                judged.extend((0..dice.between(1, most_frames)).filter_map(|_| judged_frame(&mut state)));
+            }
+        }
+    }
+
+    let mut first_screen = State::at("#/");
+    first_screen.act(Action::Command(Command::Kill { server: ServerId(5) }));
+    judged.extend((0..150).filter_map(|_| judged_frame(&mut first_screen)));
+    assert_eq!(judged.len(), CONDITIONS.len(), "{judged:?}");
+}
+
+#[test]
+fn the_headline_is_true_while_a_passage_plays() {
+    for name in ["leader-crash", "quorum-lost", "zxid-beats-id", "majority-in-order"] {
+        let mut state = State::at_start_of(name, Lang::En);
+        while state.timeline().driver().outcome().is_none() {
+            state.act(Action::Play);
+            while state.player().is_playing() {
+                judged_frame(&mut state);
+            }
+        }
+    }
+}
+
+#[test]
+fn the_headline_announces_a_commit_in_the_frame_that_shows_it() {
+    for delay in 0..6 {
+        let mut state = State::at("#/?servers=5&seed=3&v=5&step=300");
+        state.act(Action::Play);
+        (0..delay * 7).for_each(|_| _ = judged_frame(&mut state));
+        ask(&mut state, "create /x apple");
+
+        let at_commit = (0..400).find_map(|_| {
+            let known = judged_frame(&mut state);
+            state.playback.leader()?.tree.iter().any(|znode| znode.path == "/x").then_some(known)
+        });
+        assert_eq!(at_commit, Some(Some("is committed")));
+    }
+}
