@@ -1,183 +1,185 @@
-//! What is below the picture: the bar that belongs to it, playback, and the way through a lesson.
+//! The row of controls below the picture. All others are behind Tools.
 
 use super::App;
-use crate::pages::lab::caption::Steps;
-use crate::pages::lab::faults::timed;
+use crate::pages::lab::caption::{progress, steps};
 use crate::pages::lab::puzzle::controls::time_buttons;
-use crate::pages::lab::timeline::{TimelineBar, time_travel};
-use crate::pages::lab::view_switch::ViewSwitch;
-use crate::pages::lab::welcome::Invitation;
-use crate::pages::lab::your_turn::{PlaceList, message_buttons};
+use crate::pages::lab::timeline::{TimelineBar, lanes, time_travel};
+use crate::pages::lab::view_switch::live_pages;
+use crate::pages::lab::your_turn::score;
 use crate::widgets::kept::kept;
-use crate::widgets::playback::{Controls, play_button};
-use crate::widgets::{Button, chart, icons};
+use crate::widgets::playback::play_button;
+use crate::widgets::{Button, chart};
 use yew::prelude::*;
-use zebu_core::sim::command::Command;
-use zebu_core::typed::view::DisplayState;
 use zebu_lab_model::action::view_options::ViewAction;
-use zebu_lab_model::action::{Action, Dialog, Panel, View};
+use zebu_lab_model::action::{Action, Panel, View};
 use zebu_lab_model::charts;
-use zebu_lab_model::course::page::Page;
+use zebu_lab_model::course::outline::PATHS;
 use zebu_lab_model::frames::schedule::Part;
+use zebu_lab_model::lessons::scenarios::FIRST;
 use zebu_lab_model::live::knowledge;
 use zebu_lab_model::pictures::bands;
-use zebu_lab_model::state::Situation;
+use zebu_lab_model::route::Route;
 use zebu_lab_model::state::lesson_text::ScenarioText;
-use zebu_lab_model::texts::Key;
-use zebu_lab_model::texts::invariants;
+use zebu_lab_model::texts::{Key, invariants};
 
 impl App {
-    pub(super) fn footer(&self, scenario: Option<ScenarioText>) -> Html {
-        let state = &self.state;
-        if let Some(welcome) = state.mode.welcome() {
-            return html! {
-                <footer class="welcome-foot">
-                    <Invitation leader={state.playback.leader().map(|leader| leader.id)} repairs={self.repairs()} offers_ways={welcome.offers_ways}/>
-                    <div class="picture-bar">
-                        { play_button(&state.texts, state.player().is_playing(), "round") }
-                        { self.remarks() }
-                        if state.layout.is_classroom { { self.classroom_buttons() } }
-                    </div>
-                </footer>
-            };
-        }
+    pub(super) fn welcome_footer(&self) -> Html {
+        let (state, t) = (&self.state, &self.state.texts);
+        let first_lesson = Action::Route(Route::lesson(FIRST, PATHS.first()).to_string());
 
-        let is_detailed = state.shown_panels().contains(&Panel::Timeline);
         html! {
-            <footer class={classes!("foot", is_detailed.then_some("is-detailed"))}>
-                { self.picture_bar() }
-                if state.has_player() { { kept(self.parts.show(Part::Foot, || self.playback())) } }
-                if let Some(referee) = state.playback.referee() {
-                    { time_buttons(state, referee) }
-                } else if let Some(scenario) = scenario {
-                    <Steps {scenario} is_playing={state.player().is_playing()}/>
-                } else if state.is_following() {
-                    { message_buttons(&state.texts, state.following.score()) }
-                }
+            <footer class="welcome-foot">
+                <div class="invitation">
+                    { self.suggested_fault() }
+                    <Button class="way-on" label={t.t(Key::WelcomeFirstLesson)} action={first_lesson}/>
+                    { self.way_back() }
+                    { self.alert() }
+                    { play_button(t, state.player().is_playing(), "round") }
+                    if state.layout.is_classroom { { self.classroom_buttons() } }
+                </div>
+                <p class="gesture-hint">{ t.t(Key::BarGestures) }</p>
             </footer>
         }
     }
 
-    fn picture_bar(&self) -> Html {
+    pub(super) fn footer(&self, scenario: Option<ScenarioText>) -> Html {
         let (state, t) = (&self.state, &self.state.texts);
+        let referee = state.playback.referee();
+
         html! {
-            <div class="picture-bar">
-                <ViewSwitch shown={state.view_options.view} protocol={state.spec().protocol}
-                    has_seat={state.mode.has_seat() || state.view_options.view == View::Seat} has_events={state.playback.has_events()}/>
-                if state.is_following() && !state.viewpoint().places_to_take(&state.playback).is_empty() {
-                    <PlaceList servers={state.viewpoint().places_to_take(&state.playback)} you={state.viewpoint().you(&state.playback)}/>
-                } else if state.mode.can_follow(&state.playback) && !state.is_following() && state.scenario().is_none() {
-                    <Button class="follow-button" label={t.t(Key::FollowBegin)} action={Action::NextMessage} title={format!("{} (m)", t.t(Key::FollowBegin))}/>
-                }
-                if state.layout.is_classroom {
-                    { self.classroom_buttons() }
-                    <Button class="ghost notes-button" label={t.t(Key::ClassroomNotes)} action={Action::Notes}/>
-                } else if !state.layout.is_embedded && !state.view_options.view.is_page() {
-                    <Button class="ghost" label={t.t(Key::LegendButton)} action={Action::View(ViewAction::Legend)}
-                        pressed={state.view_options.legend} title={format!("{} (l)", t.t(Key::LegendButton))}/>
-                    if state.scenario().is_some() {
-                        <Button class="ghost" label={t.t(Key::HeadTools)} action={Action::Tools} pressed={state.layout.tools} title={t.t(Key::HeadToolsTitle)}/>
+            <footer class={classes!("foot", state.has_player().then_some("has-player"))}>
+                if state.live().is_some() { { live_pages(state) } }
+                <div class="transport" hidden={!state.has_player() || referee.is_some()}>
+                    { play_button(t, state.player().is_playing(), "round primary play-button") }
+                    <Button label={t.t(Key::PlayStep)} action={Action::NextWave} title={t.t(Key::PlayStepTitle)}/>
+                </div>
+                { kept(self.parts.show(Part::Foot, || self.timeline())) }
+                { self.remark() }
+                <div class="next-row">
+                    { self.alert() }
+                    { self.way_back() }
+                    if let Some(referee) = referee {
+                        { time_buttons(state, referee) }
+                    } else if let Some(scenario) = &scenario {
+                        { progress(t, scenario) }
+                        { steps(t, scenario) }
+                    } else {
+                        { self.suggested_fault() }
                     }
+                    { self.tools_button() }
+                </div>
+            </footer>
+        }
+    }
+
+    fn suggested_fault(&self) -> Option<Html> {
+        let suggestion = self.state.suggestion()?;
+        let (actions, send) = (suggestion.actions(), self.send.clone());
+
+        // Not `disabled`, which would take the keyboard's focus away during the election.
+        let is_idle = actions.is_empty().then_some("true");
+        let onclick = move |_| actions.iter().for_each(|action| send.emit(action.clone()));
+        Some(html! {
+            <button type="button" class="btn primary suggestion" aria-disabled={is_idle} {onclick}>
+                { suggestion.label(&self.state.texts) }
+            </button>
+        })
+    }
+
+    fn way_back(&self) -> Option<Html> {
+        // Live has a button for the stage among those of its pages.
+        if self.state.live().is_some() {
+            return None;
+        }
+
+        let choice = self.state.way_back()?;
+        let label = self.state.texts.t(match choice {
+            ViewAction::Show(View::Stage) => Key::BarToStage,
+            ViewAction::Show(_) => Key::BarToLesson,
+            _ => Key::BarStopFollowing,
+        });
+        let title = format!("{label} (Esc)");
+        Some(html! { <Button class="way-back" {label} {title} action={Action::View(choice)}/> })
+    }
+
+    /// A search that goes on, or an invariant that is violated.
+    fn alert(&self) -> Option<Html> {
+        let (state, t) = (&self.state, &self.state.texts);
+        if state.searching().is_some() {
+            return Some(html! { <Button label={t.t(Key::SearchCancel)} action={Action::CancelSearch}/> });
+        }
+
+        let name = match state.view().checks.iter().find(|check| check.broken.is_some()) {
+            // The picture of the seat shows it without the terms of the rule.
+            Some(check) if state.view_options.view != View::Seat => &*check.name,
+            _ if state.timeline().diverged().is_some() => "replay",
+            _ => return None,
+        };
+        let label = t.fill(Key::BarViolated, &[("rule", &invariants::title(t, name))]);
+        Some(html! { <p class="violation" role="alert"><Button {label} action={Action::Show(Panel::Checks)}/></p> })
+    }
+
+    /// The line below the timeline: what the picture doesn't tell, or else that it can be touched.
+    fn remark(&self) -> Html {
+        let (state, t) = (&self.state, &self.state.texts);
+        let view = state.view_options.view;
+        let left_out =
+            if view.needs_stream() { knowledge::without_details(state.playback.mirror()) } else { Vec::new() };
+        let hint = if state.playback.deployment().is_some() { Key::SiteHint } else { Key::BarTouch };
+
+        html! {
+            <div class="bar-remark">
+                if let Some(tried) = state.searching() {
+                    <p role="status">{ t.fill(Key::SearchRunning, &[("n", &tried)]) }</p>
+                } else if !left_out.is_empty() {
+                    <p data-testid="left-out">{ t.fill(Key::LiveLeftOut, &[("servers", &t.servers(&left_out))]) }</p>
+                } else if let Some(lesson) = state.scenario() {
+                    if state.layout.is_classroom && !state.has_player() { <p>{ t.own(lesson.title()) }</p> }
+                } else if state.is_following() {
+                    <p data-testid="score">{ score(t, state.following.score()) }</p>
+                } else if view == View::Stage && state.mode.takes_commands() {
+                    <p class="gesture-hint">{ t.t(hint) }</p>
                 }
-                { timed::bar(state) }
-                { self.remarks() }
+                if let Some(skipped) = state.player().skipped() {
+                    <p class="skipped" data-testid="skipped">{ t.fill(Key::BarSkipped, &[("time", &t.duration(skipped))]) }</p>
+                }
             </div>
         }
     }
 
-    fn classroom_buttons(&self) -> Html {
-        let label = self.state.texts.t(Key::ClassroomLeave);
-        let title = format!("{label} (s)");
-        html! {
-            <>
-                <Button class="icon-only" label={self.state.texts.t(Key::CourseTitle)}
-                    action={Action::Open(Some(Dialog::Course(Page::Overview)))}>{ icons::course() }</Button>
-                <Button class="icon-only" {label} {title} action={Action::Classroom}>{ icons::leave_frame() }</Button>
-            </>
-        }
-    }
-
-    /// What needs attention, or else how to change the picture by hand.
-    fn remarks(&self) -> Html {
-        let (state, t) = (&self.state, &self.state.texts);
-        let broken = state.view().checks.iter().find(|check| check.broken.is_some()).map(|check| &*check.name);
-        // The picture of the seat shows it without the terms of the rule.
-        let broken = broken.filter(|_| state.view_options.view != View::Seat);
-        let broken = broken.or(state.timeline().diverged().map(|_| "replay"));
-        let hint = if state.playback.deployment().is_some() { Key::SiteHint } else { Key::BarGestures };
-        let needs_stream = state.view_options.view.needs_stream();
-        let left_out = knowledge::without_details(state.playback.mirror().filter(|_| needs_stream));
-        let has_gestures =
-            state.scenario().is_none() && state.view_options.view == View::Stage && state.mode.takes_commands();
-
-        html! {
-            <>
-                if let Some(tried) = state.searching() {
-                    <p class="bar-remark" role="status">{ t.fill(Key::SearchRunning, &[("n", &tried)]) }</p>
-                    <Button label={t.t(Key::SearchCancel)} action={Action::CancelSearch}/>
-                } else if let Some(name) = broken {
-                    <p class="violation" role="alert">
-                        <Button label={t.fill(Key::BarViolated, &[("rule", &invariants::title(t, name))])} action={Action::Show(Panel::Checks)}/>
-                    </p>
-                } else if let Some(stopped) = time_travel::stopped(t, state.time.stopped_at(state.timeline())) {
-                    <p class="bar-remark" role="status" data-testid="stopped">{ stopped }</p>
-                } else if !left_out.is_empty() {
-                    <p class="bar-remark" data-testid="left-out">{ t.fill(Key::LiveLeftOut, &[("servers", &t.servers(&left_out))]) }</p>
-                } else if has_gestures {
-                    <p class="bar-remark gesture-hint">{ t.t(hint) }</p>
-                }
-                if self.has_cut_link() && state.mode.takes_commands() {
-                    <Button class="repair-links" label={t.t(Key::BarRepair)} action={Action::Command(Command::HealAll)}
-                        title={format!("{} (h)", t.t(Key::BarRepair))}/>
-                }
-            </>
-        }
-    }
-
-    fn has_cut_link(&self) -> bool {
-        self.state.view().links.iter().any(|link| link.cut)
-    }
-
-    /// The commands that give the ensemble of the first screen a quorum again.
-    fn repairs(&self) -> Vec<Command> {
-        if Situation::of(&self.state.playback) != Situation::NoQuorum {
-            return Vec::new();
-        }
-        let servers = self.state.view().servers.iter().filter_map(|server| match server.state {
-            DisplayState::Down => Some(Command::Restart { server: server.id }),
-            _ => server.paused.then_some(Command::Resume { server: server.id }),
-        });
-        servers.chain(self.has_cut_link().then_some(Command::HealAll)).collect()
-    }
-
-    fn playback(&self) -> Html {
-        let (state, t) = (&self.state, &self.state.texts);
-        let (run, player) = (state.timeline(), state.player());
-        let (now, frontier) = (run.moment(), run.frontier());
-        let time = t.fill(Key::TimeS, &[("n", &format!("{:.2}", state.view().at.0 as f64 / 1e6))]);
-
-        let bookmarks = state.time.bookmarks.iter().filter(|mark| mark.line == run.branch());
-        let bookmarks: Vec<u64> = bookmarks.map(|mark| mark.moment).collect();
-        let is_zookeeper = state.spec().protocol.is_zookeeper();
-        let model = bands::model(run.history(), &state.playback.servers(), is_zookeeper, (now, frontier), &bookmarks);
-        let preview = html! { <>{ self.editor_page().map(|page| page.pins()) }{ self.preview() }</> };
+    fn timeline(&self) -> Html {
+        let (state, run) = (&self.state, self.state.timeline());
+        let position = state.texts.fill(
+            Key::PlayTimelineValue,
+            &[("n", &run.moment()), ("all", &run.frontier()), ("time", &self.simulated_time())],
+        );
 
         html! {
             <>
                 { self.chart() }
-                <Controls playing={player.is_playing()} speed={player.speed_text()} past={now > 0} can_follow={state.mode.can_follow(&state.playback) && state.scenario().is_some() && !state.is_following()}/>
-                <TimelineBar {model} {now} {frontier} time={time.clone()} {preview}/>
-                <p class="run-position">
-                    if let Some(lesson) = state.scenario().filter(|_| state.layout.is_classroom) { <b>{ t.own(lesson.title()) }</b>{ " · " } }
-                    { time }{ " · " }
-                    if let Some(skipped) = player.skipped() {
-                        <span data-testid="skipped">{ t.fill(Key::BarSkipped, &[("time", &t.duration(skipped))]) }</span>
-                    } else {
-                        { t.fill(Key::PlayEvent, &[("n", &now), ("all", &frontier)]) }
-                    }
-                </p>
+                { self.lanes() }
+                <TimelineBar overview={state.overview()} {position} is_large={state.layout.is_classroom}>
+                    { self.editor_page().map(|page| page.pins()) }
+                    { self.preview() }
+                </TimelineBar>
             </>
         }
+    }
+
+    pub(super) fn simulated_time(&self) -> String {
+        self.state.texts.fill(Key::TimeS, &[("n", &format!("{:.2}", self.state.view().at.0 as f64 / 1e6))])
+    }
+
+    fn lanes(&self) -> Option<Html> {
+        let (state, run) = (&self.state, self.state.timeline());
+        if !state.shown_panels().contains(&Panel::Timeline) {
+            return None;
+        }
+
+        let is_zookeeper = state.spec().protocol.is_zookeeper();
+        let model =
+            bands::model(run.history(), &state.playback.servers(), is_zookeeper, (run.moment(), run.frontier()));
+        Some(lanes(&state.texts, &model))
     }
 
     fn chart(&self) -> Option<Html> {

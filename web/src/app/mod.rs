@@ -7,6 +7,7 @@ mod navigation;
 mod panels;
 mod picture;
 pub mod root;
+mod tools;
 mod update;
 
 use crate::browser::address_bar::AddressBar;
@@ -178,7 +179,11 @@ impl Component for App {
                 self.taken(taken);
                 true
             }
-            Msg::Do(action) => self.act(ctx, action),
+            Msg::Do(action) => {
+                let is_changed = self.act(ctx, action);
+                self.keep_focus();
+                is_changed
+            }
         };
 
         self.remember_place();
@@ -209,8 +214,8 @@ impl Component for App {
         let mode = match scenario {
             _ if s.layout.is_classroom => "stage",
             None if s.mode.welcome().is_some() => "welcome",
-            Some(_) if !s.layout.tools => "lesson",
-            _ => "all",
+            Some(_) => "lesson",
+            None => "all",
         };
         let centre = if s.is_following() { "one-message" } else { s.view_options.view.name() };
         Lab { texts: t.clone(), send: self.send.clone() }.around(html! {
@@ -219,7 +224,7 @@ impl Component for App {
                 { self.editor_page().map_or_else(|| self.header(scenario.as_ref()), |page| page.view()) }
                 // Its buttons come before the many of the picture, for the keyboard.
                 // An `if` keeps its place in the list, so `main` stays the element whose size is watched.
-                if s.mode.welcome().is_some() { { self.footer(None) } }
+                if s.mode.welcome().is_some() { { self.welcome_footer() } }
                 <main class="centre">
                     { self.live().view() }
                     if s.mode.welcome().is_some() {
@@ -240,8 +245,7 @@ impl Component for App {
                     </div>
                 </main>
                 if s.mode.welcome().is_none() { { self.footer(scenario) } }
-                if s.layout.has_panels(&s.mode) { { self.panel_buttons() } }
-                { kept(self.parts.show(Part::Drawer, || self.drawer())) }
+                { kept(self.parts.show(Part::Drawer, || html! { <>{ self.tools() }{ self.drawer() }</> })) }
                 <StageText rows={stage_text::rows(s.view(), s.playback.mirror())} digest={s.playback.digest} events={s.view().events} time={s.view().at.0} trace={s.playback.trace_digest()}/>
                 <p class="sr" role="status" aria-live="polite" data-testid="live">{ &self.spoken.1 }</p>
                 <ContextProvider<Option<Notice>> context={s.notice.clone()}>
@@ -303,7 +307,6 @@ impl App {
         let place = l.map(|l| t.fill(Key::ScenarioOf, &[("n", &l.place.0), ("all", &l.place.1)])).unwrap_or_default();
         let title = l.map_or_else(|| t.t(Key::AppFree), |l| format!("{} · {place}", l.title));
         let then = self.state.next_note().unwrap_or_default();
-        let time = t.fill(Key::TimeS, &[("n", &format!("{:.2}", self.state.view().at.0 as f64 / 1e6))]);
         vec![
             ("title", title),
             ("note", l.map(|l| l.note.clone()).unwrap_or_default()),
@@ -312,7 +315,7 @@ impl App {
             ("ask", l.and_then(|l| l.question.as_ref()).map(|a| a.for_presenter()).unwrap_or_default()),
             ("textbook", l.and_then(|l| l.textbook.as_ref()).map(|(s, d)| format!("{s} — {d}")).unwrap_or_default()),
             ("next", if then.is_empty() { then } else { format!("→ {then}") }),
-            ("time", time),
+            ("time", self.simulated_time()),
         ]
     }
 

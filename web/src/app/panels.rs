@@ -38,13 +38,13 @@ impl App {
             let is_open = shown.contains(&panel);
             let onclick = self.send.reform(move |_| if is_open { Action::Hide(panel) } else { Action::Show(panel) });
             html! {
-                <button type="button" key={panel.name()} data-opens={panel.name()} aria-expanded={is_open.to_string()} {onclick}>
+                <button type="button" class="btn" key={panel.name()} data-opens={panel.name()} aria-expanded={is_open.to_string()} {onclick}>
                     { icons::panel(panel) }{ self.panel_title(panel) }
                 </button>
             }
         };
         html! {
-            <nav class="panel-buttons" aria-label={self.state.texts.t(Key::HeadTools)}>
+            <nav class="panel-buttons" aria-label={self.state.texts.t(Key::ToolsPanels)}>
                 { for Panel::ALL.into_iter().filter(|panel| self.state.offers(*panel)).map(button) }
             </nav>
         }

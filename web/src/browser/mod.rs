@@ -172,6 +172,7 @@ pub fn focus() -> zebu_lab_model::action::keyboard::Focus {
         return Focus::Page;
     };
     match element.tag_name().as_str() {
+        "INPUT" if element.class_name() == "scrub" => Focus::Slider,
         "INPUT" | "SELECT" | "TEXTAREA" => Focus::Field,
         "BUTTON" | "A" | "SUMMARY" => Focus::Button,
         _ if element.get_attribute("role").as_deref() == Some("button") => Focus::Button,

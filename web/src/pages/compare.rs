@@ -7,7 +7,7 @@ use crate::widgets::dialog::Help;
 use crate::widgets::header::{HeaderWithDialogs, Section};
 use crate::widgets::picture::SharedPlayhead;
 use crate::widgets::picture::with_messages;
-use crate::widgets::playback::Controls;
+use crate::widgets::playback::{Controls, play_button};
 use crate::widgets::{Dispatch, classroom_overlays};
 use gloo_events::EventListener;
 use std::rc::Rc;
@@ -225,8 +225,8 @@ impl ComparePage {
     /// Carries out the action of a key or a button; whether it has a meaning for six runs at once.
     fn control(&mut self, action: &Action) -> bool {
         match *action {
-            Action::Step | Action::NextMilestone => _ = self.side.step(),
-            Action::StepBack => _ = self.side.step_back(),
+            Action::Step | Action::NextWave => _ = self.side.step(),
+            Action::StepBack | Action::PreviousWave => _ = self.side.step_back(),
 
             // A presenter's remote goes from the start to the end, and then to the results.
             Action::NextScenarioStep if self.side.place() >= 1.0 => self.shows_results = true,
@@ -376,7 +376,7 @@ impl ComparePage {
         let end = ctx.link().callback(|_: MouseEvent| Msg::End);
         html! {
             <footer class="side-foot">
-                <Controls {playing} {speed} past={self.side.place() > 0.0} is_short=true/>
+                <Controls {speed} past={self.side.place() > 0.0}>{ play_button(&self.texts, playing, "round primary play-button") }</Controls>
                 <input type="range" min="0" max={PLACES.to_string()} value={value.to_string()} {oninput}
                     aria-label={t.t(Key::PlayTimeline)} aria-valuetext={time.clone()}/>
                 <p class="mono" data-testid="side-time">{ time }</p>

@@ -91,6 +91,8 @@ fn HeadMenu(&MenuProps { section, is_classroom }: &MenuProps) -> Html {
     });
     let onkeydown = move |event: KeyboardEvent| {
         if was_open && event.key() == "Escape" {
+            // The page would also leave its view.
+            event.stop_propagation();
             on_key.emit(());
         }
     };

@@ -28,15 +28,6 @@ pub fn back() -> Html {
     icon("M13 2.5 6 8l7 5.5zM2.5 2.5h2v11h-2z", true)
 }
 
-/// To the next turn.
-pub fn turn() -> Html {
-    icon("M2 3l6 5-6 5zM8.5 3l6 5-6 5z", true)
-}
-
-pub fn message() -> Html {
-    icon("M1.5 3.5h13v9h-13zM2 4l6 5 6-5", false)
-}
-
 /// Kill: a power sign.
 pub fn kill() -> Html {
     icon("M8 1.8v6M4.3 4a5.6 5.6 0 1 0 7.4 0", false)
@@ -44,11 +35,6 @@ pub fn kill() -> Html {
 
 pub fn restart() -> Html {
     icon("M13.5 8a5.5 5.5 0 1 1-1.7-4M13.5 1.5V5H10", false)
-}
-
-/// The course: four cards.
-pub fn course() -> Html {
-    icon("M2 2h5v5H2zM9 2h5v5H9zM2 9h5v5H2zM9 9h5v5H9z", true)
 }
 
 pub fn crown() -> Html {
@@ -76,11 +62,6 @@ pub fn theme() -> Html {
             <path d="M8 2a6 6 0 0 1 0 12z" fill="currentColor"/>
         </svg>
     }
-}
-
-/// Out of the classroom mode.
-pub fn leave_frame() -> Html {
-    icon("M2 5.5h3.5V2M10.5 2v3.5H14M14 10.5h-3.5V14M5.5 14v-3.5H2", false)
 }
 
 pub fn panel(panel: Panel) -> Html {

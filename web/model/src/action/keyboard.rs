@@ -14,16 +14,26 @@ pub enum Focus {
     Page,
     /// A button or the like: Space and Enter are its own.
     Button,
-    /// A field, a list, a slider: all keys are its own.
+    /// A slider: the plain arrows are its own.
+    Slider,
+    /// A field or a list: all keys are its own.
     Field,
 }
 
 /// The action of `key`; `None` if the page leaves it alone.
 pub fn action(key: &str, shift: bool, focus: Focus, dialog: Option<Dialog>) -> Option<Action> {
     if key == "Escape" {
-        return Some(if dialog.is_some() { Action::Open(None) } else { Action::Menu(None) });
+        return Some(match (dialog, focus) {
+            (Some(_), _) => Action::Open(None),
+            // Whoever gives up typing wants to stay in the view.
+            (None, Focus::Field) => Action::Menu(None),
+            (None, Focus::Page | Focus::Button | Focus::Slider) => Action::Escape,
+        });
     }
     if focus == Focus::Field || dialog.is_some() && !matches!(key, "?") {
+        return None;
+    }
+    if focus == Focus::Slider && key.starts_with("Arrow") && !shift {
         return None;
     }
     if focus == Focus::Button && matches!(key, " " | "Enter") {
@@ -31,8 +41,9 @@ pub fn action(key: &str, shift: bool, focus: Focus, dialog: Option<Dialog>) -> O
     }
     Some(match key {
         " " => Action::Toggle,
-        "ArrowRight" if shift => Action::NextMilestone,
+        "ArrowRight" if shift => Action::NextWave,
         "ArrowRight" => Action::Step,
+        "ArrowLeft" if shift => Action::PreviousWave,
         "ArrowLeft" => Action::StepBack,
         "[" => Action::Faster(-1),
         "]" => Action::Faster(1),
@@ -69,7 +80,7 @@ pub const KEYS: [(&str, Key); 24] = [
     ("␣", Key::HelpSpace),
     ("→", Key::HelpRight),
     ("←", Key::HelpLeft),
-    ("⇧ →", Key::HelpShiftright),
+    ("⇧ →  ⇧ ←", Key::HelpShiftright),
     ("⌥ →", Key::HelpAltright),
     ("m", Key::HelpMessage),
     ("[  ]", Key::HelpSpeed),
@@ -98,13 +109,13 @@ mod tests {
 
     #[test]
     fn keys_depend_on_the_focus() {
-        use Focus::{Button, Field, Page};
+        use Focus::{Button, Field, Page, Slider};
         for (key, shift, focus, expected) in [
             (" ", false, Page, Some(Action::Toggle)),
             (" ", false, Button, None),
             (" ", false, Field, None),
             ("ArrowRight", false, Button, Some(Action::Step)),
-            ("ArrowRight", true, Page, Some(Action::NextMilestone)),
+            ("ArrowRight", true, Page, Some(Action::NextWave)),
             ("ArrowRight", false, Field, None),
             ("ArrowLeft", false, Page, Some(Action::StepBack)),
             ("3", false, Page, Some(Action::Select(ServerId(3)))),
@@ -122,6 +133,10 @@ mod tests {
             ("b", false, Page, Some(Action::Black)),
             ("?", true, Page, Some(Action::Open(Some(Dialog::Help)))),
             ("Escape", false, Field, Some(Action::Menu(None))),
+            ("Escape", false, Slider, Some(Action::Escape)),
+            ("ArrowLeft", false, Slider, None),
+            ("ArrowLeft", true, Slider, Some(Action::PreviousWave)),
+            ("PageDown", false, Slider, Some(Action::NextScenarioStep)),
             ("u", false, Page, Some(Action::Time(TimeAction::Undo))),
         ] {
             assert_eq!(action(key, shift, focus, None), expected, "{key:?} {focus:?}");

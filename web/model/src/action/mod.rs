@@ -157,8 +157,10 @@ pub enum Action {
     Language(Lang),
     /// Only the picture, or everything.
     Classroom,
-    /// Show all tools beside a lesson, or only the lesson.
+    /// Open or close the sheet of tools.
     Tools,
+    /// Close what lies on the picture, or else go back to the stage.
+    Escape,
     View(ViewAction),
     /// Reconfigure: servers that join (or change their role), and servers that leave.
     Members {

@@ -118,7 +118,7 @@ impl Editor {
             (action, Screen::Preview) => return state.reduce(action),
             (Action::Reset, Screen::Writing) => self.select(None, state),
             (Action::Time(TimeAction::Undo), Screen::Writing) => self.undo(state),
-            (Action::NextMilestone, Screen::Writing) => self.skip_ahead(state),
+            (Action::NextWave, Screen::Writing) => self.skip_ahead(state),
             (action, Screen::Writing) => {
                 if matches!(action, Action::Play | Action::Step | Action::SeekPlace(_)) {
                     self.message = None;

@@ -220,7 +220,7 @@ fn skipping_ahead_stops_after_the_last_important_event() {
     let mut tab = Tab::open(&Rc::default());
     tab.edit(Edit::Record(Protocol::ZooKeeper, 3));
     for _ in 0..15 {
-        tab.act(Action::NextMilestone);
+        tab.act(Action::NextWave);
     }
     assert!(tab.editor.has_message() && tab.state.timeline().world().leader().is_some());
     assert!(tab.state.timeline().frontier() < 300);

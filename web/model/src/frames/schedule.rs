@@ -6,7 +6,7 @@ use std::cell::{Cell, RefCell};
 /// One that is drawn in its turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part {
-    /// The panels beside the picture.
+    /// The sheet of tools, and the panels beside the picture.
     Drawer,
     Foot,
 }

@@ -2,6 +2,7 @@
 //! executed for the first time; going back in time only reads it.
 
 use crate::history::importance::{Importance, importance};
+use crate::history::leaders::Leaders;
 use crate::history::load::is_routine;
 use crate::history::messages::Flow;
 use crate::history::waves::Waves;
@@ -55,6 +56,7 @@ pub struct History {
     places: Vec<f32>,
     flow: Flow,
     waves: Waves,
+    leaders: Leaders,
     has_load: bool,
 }
 
@@ -112,6 +114,7 @@ impl History {
                 self.entries.push(Entry { event, at: record.at, importance, what: Rc::new(record.event.clone()) });
             }
             self.flow.take(record, event);
+            self.leaders.record(&record.event, event);
         }
         self.waves.record(records, event, self.has_load);
     }
@@ -133,6 +136,7 @@ impl History {
     pub fn forget_after(&mut self, event: u64) {
         self.flow.forget_after(event);
         self.waves.forget_after(event);
+        self.leaders.forget_after(event);
         self.entries.truncate(self.entries.partition_point(|e| e.event <= event));
         self.places.truncate(usize::try_from(event).unwrap_or(usize::MAX));
         for bands in self.bands.values_mut() {
@@ -177,6 +181,10 @@ impl History {
     /// Highlights, oldest first.
     pub fn highlights(&self) -> impl DoubleEndedIterator<Item = &Entry> {
         self.entries.iter().filter(|e| e.importance == Importance::Highlight)
+    }
+
+    pub fn leaders(&self) -> &Leaders {
+        &self.leaders
     }
 
     pub fn bands(&self) -> &BTreeMap<ServerId, Vec<Band>> {

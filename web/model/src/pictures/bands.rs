@@ -1,4 +1,4 @@
-//! The timeline as a band for each server, with highlights and bookmarks.
+//! The phases of each server along the timeline.
 
 use crate::history::event_index::{Activity, Band, History};
 use crate::pictures::colours::epoch_class;
@@ -20,8 +20,6 @@ pub struct Stretch {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Model {
     pub bands: Vec<(ServerId, Vec<Stretch>)>,
-    pub marks: Vec<f32>,
-    pub bookmarks: Vec<f32>,
     pub head: f32,
 }
 
@@ -32,13 +30,7 @@ pub const WHOLE: f32 = 1000.0;
 pub const WORDED: f32 = 35.0;
 
 /// The timeline of a history at a moment.
-pub fn model(
-    history: &History,
-    servers: &[ServerId],
-    zookeeper: bool,
-    (now, frontier): (u64, u64),
-    bookmarks: &[u64],
-) -> Model {
+pub fn model(history: &History, servers: &[ServerId], zookeeper: bool, (now, frontier): (u64, u64)) -> Model {
     let length = history.length().max(1.0);
     // Rounded to half a thousandth, so that a timeline that hardly grew is not drawn anew.
     let place = |event: u64| (history.place(event) / length * WHOLE * 2.0).round() / 2.0;
@@ -61,10 +53,7 @@ pub fn model(
             (*id, stretches)
         })
         .collect();
-    let mut marks: Vec<f32> = history.highlights().map(|e| place(e.event)).collect();
-    marks.dedup();
-    let bookmarks = bookmarks.iter().map(|moment| place(*moment)).collect();
-    Model { bands, marks, bookmarks, head: place(now) }
+    Model { bands, head: place(now) }
 }
 
 /// A stretch's look, and the key of its name.
@@ -107,7 +96,7 @@ mod tests {
         history.record_event(false, &[], 2);
         history.record_event(false, &[record(TraceEvent::Note { server: ServerId(1), what: lead })], 3);
         history.record_event(false, &[], 4);
-        let m = model(&history, &[ServerId(1), ServerId(2)], true, (2, 4), &[]);
+        let m = model(&history, &[ServerId(1), ServerId(2)], true, (2, 4));
         let classes: Vec<(&str, &str)> = m.bands[0].1.iter().map(|s| (s.class, s.colour)).collect();
         assert_eq!(classes, [("looking", "e0"), ("leads", "e2")]);
         assert_eq!((m.bands[0].1[0].to, m.bands[0].1[1].from, m.bands[0].1[1].to), (750.0, 750.0, 1000.0));

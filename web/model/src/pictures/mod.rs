@@ -12,6 +12,7 @@ pub mod quorum_rule;
 pub(crate) mod sample;
 pub mod spacetime;
 pub mod stage;
+pub mod timeline;
 pub(crate) mod timer_arc;
 pub mod tree;
 pub mod vote_board;

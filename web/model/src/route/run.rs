@@ -41,7 +41,7 @@ pub struct RunAddress {
 /// Where a run comes from.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Source {
-    /// `#/?servers=3`
+    /// `#/?servers=3`, or `#/free?servers=3`
     Free(Settings),
     /// `#/s/leader-crash`
     Lesson(String, Settings),
@@ -89,7 +89,7 @@ impl RunAddress {
         }
 
         run.source = match path.split_once('/').unwrap_or((path, "")) {
-            ("", _) => Source::Free(Settings::parse(&own, run.step)?),
+            ("", _) | ("free", "") => Source::Free(Settings::parse(&own, run.step)?),
             ("s", name) if is_name(name) => Source::Lesson(name.into(), Settings::parse(&own, run.step)?),
             ("r", link) => {
                 let name = |option: &&str| {

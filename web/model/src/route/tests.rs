@@ -26,6 +26,8 @@ fn other_spellings_lead_to_the_same_page() {
     for (hash, route) in [
         ("", Route::Welcome),
         ("/", Route::Welcome),
+        ("#/free", Route::free()),
+        ("#/free/?servers=3&seed=4&follow", Route::parse("#/?servers=3&seed=4&follow").unwrap()),
         ("/compare/?x=1", Route::Compare),
         ("#/s/compare", Route::lesson("compare", None)),
         ("#/handout/leader-crash?x", Route::Handout("leader-crash".into())),
@@ -60,6 +62,7 @@ fn errors_name_the_wrong_part() {
         ("#/x/abc", "x/abc"),
         ("#/s/../../etc", "s/../../etc"),
         ("#/s/", "s"),
+        ("#/free/x", "free/x"),
         ("#/?servers=2", "servers=2"),
         ("#/?servers=10", "servers=10"),
         ("#/?observers=-1", "observers=-1"),

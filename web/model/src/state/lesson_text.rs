@@ -23,8 +23,6 @@ pub struct ScenarioText {
     pub place: (usize, usize),
     /// An estimate for the rest of the lesson; 0 if there is none.
     pub minutes_left: usize,
-    /// Its steps have not yet ended.
-    pub has_steps: bool,
     pub is_finished: bool,
     /// Why its own steps have failed.
     pub failure: Option<String>,
@@ -100,7 +98,6 @@ pub(super) fn of_lesson(
         // A challenge only begins where its steps end.
         is_finished: is_met && !is_interrupted && scenario.challenge().is_none(),
         minutes_left: if outcome.is_some() || is_interrupted { 0 } else { minutes_left },
-        has_steps: outcome.is_none(),
         failure,
         interruption: (is_interrupted && !following.shows_harm()).then(|| situation(playback, t)),
         question,

@@ -8,7 +8,7 @@
 //! 3. `time_travel`: goals, branches and bookmarks.
 //! 4. `welcome`, `puzzle`, `lesson`, `reading`, `live`, `what_if`, and the `mode` that holds one of them.
 //! 5. `following`, `scene`, `layout`, `navigation`.
-//! 6. `narration`, `question`, `lesson_text`, `saving`, `location`: functions over several parts.
+//! 6. `narration`, `question`, `lesson_text`, `saving`, `location`, `suggestion`: functions over several parts.
 //!
 //! Above them, `queries` reads the parts for the page, and `control` passes actions to them.
 
@@ -36,6 +36,7 @@ pub mod question;
 mod reading;
 mod saving;
 mod scene;
+pub mod suggestion;
 mod time_travel;
 mod timed_faults;
 pub mod welcome;
@@ -43,6 +44,8 @@ pub mod what_if;
 
 #[cfg(test)]
 mod caption_tests;
+#[cfg(test)]
+mod controls_tests;
 #[cfg(test)]
 mod exam_tests;
 #[cfg(test)]
@@ -91,7 +94,6 @@ pub use navigation::Onward;
 pub use notice::Notice;
 pub use reading::Pause;
 pub(crate) use saving::MAX_EDITED_MOMENT;
-pub use welcome::Situation;
 
 use crate::action::view_options::ViewOptions;
 use crate::action::{Dialog, Target};

@@ -1,12 +1,14 @@
 //! Answers the questions of the page, by handing each to the parts that it is about.
 
 use crate::action::Panel;
+use crate::action::view_options::ViewAction;
 use crate::history::playback::player::Player;
 use crate::history::run_until::Goal;
 use crate::history::timeline::Timeline;
 use crate::live::lookups;
 use crate::pictures::Scene;
 use crate::pictures::stage::gestures::moves::MovableClient;
+use crate::pictures::timeline::Overview;
 use crate::state::following::viewpoint::Viewpoint;
 use crate::state::following::your_turn::Turn;
 use crate::state::lesson_text::{self, ScenarioText};
@@ -14,6 +16,7 @@ use crate::state::live::Live;
 use crate::state::location::Location;
 use crate::state::narration::Narrator;
 use crate::state::reading::{Passage, Pause, Reading};
+use crate::state::suggestion::Suggestion;
 use crate::state::{State, layout, question, saving, scene};
 use std::rc::Rc;
 use zebu_core::scenario::{Question, Run};
@@ -78,7 +81,8 @@ impl State {
             highlight: &self.view_options.highlight,
             options: &self.view_options,
             is_asking: self.reading().is_some_and(Reading::is_asking),
-            shows_replicas: self.layout.tools || scene::shows_replicas(self.mode.lesson(), self.view()),
+            shows_replicas: self.layout.uses_tools(&self.mode, &self.playback)
+                || scene::shows_replicas(self.mode.lesson(), self.view()),
             focus: self.following.focus(&self.playback, self.viewpoint()),
             selected: self.selected,
             texts: &self.texts,
@@ -195,7 +199,25 @@ impl State {
     }
 
     pub fn has_player(&self) -> bool {
-        layout::has_player(self.view_options.view, &self.mode, &self.playback)
+        self.layout.has_player(self.view_options.view, &self.mode, &self.playback)
+    }
+
+    pub fn suggestion(&self) -> Option<Suggestion> {
+        Suggestion::of(&self.mode, &self.playback)
+    }
+
+    /// What leads back to the stage, or to the view that the lesson has chosen.
+    pub fn way_back(&self) -> Option<ViewAction> {
+        let chosen = self.mode.lesson().and_then(|lesson| self.scene.view_of(lesson));
+        let home = chosen.filter(|view| view.suits(self.spec().protocol)).unwrap_or_default();
+        layout::way_back(home, &self.view_options, &self.mode, &self.playback)
+    }
+
+    /// The whole run, for the timeline.
+    pub fn overview(&self) -> Overview {
+        let run = self.timeline();
+        let bookmarks: Vec<_> = self.time.bookmarks.iter().filter(|mark| mark.line == run.branch()).collect();
+        Overview::new(&self.texts, run.history(), self.spec().protocol, run.moment(), &bookmarks)
     }
 
     /// The state of the real ensemble, while the page shows the present.

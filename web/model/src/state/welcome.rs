@@ -51,8 +51,6 @@ pub struct Welcome {
     written_at: Instant,
     /// When the visitor last gave a command.
     disturbed_at: Option<Instant>,
-    /// The visitor has seen what a fault leads to.
-    pub offers_ways: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -114,7 +112,6 @@ impl Welcome {
         }
 
         let situation = Situation::of(playback);
-        self.offers_ways |= matches!(situation, Situation::NewLeader(_) | Situation::Reduced(_) | Situation::NoQuorum);
 
         if !is_write_pending(playback) {
             self.rest -= seconds;

@@ -55,7 +55,6 @@ fn writes_resume_soon_whenever_the_leader_is_stopped() {
         assert!(within(&mut state, 9.0, is_led), "{delay}");
         let before = value(&state).unwrap().to_owned();
         assert!(within(&mut state, 4.0, |state| value(state) != Some(&before)), "{delay}");
-        assert!(state.mode.welcome().unwrap().offers_ways);
     }
 }
 

@@ -7,7 +7,6 @@ use crate::pages::lab::next_lesson::way_on;
 use crate::pages::lab::question::{answer_card, challenge_card, question_card, textbook_card};
 use crate::widgets::Button;
 use crate::widgets::context::use_lab;
-use crate::widgets::playback::play_button;
 use crate::widgets::term::TextWithTerms;
 use yew::prelude::*;
 use zebu_lab_model::action::Action;
@@ -89,16 +88,8 @@ fn ending(t: &Texts, scenario: &ScenarioText) -> String {
     if scenario.score.1 > 0 { score(t, scenario.score) } else { t.t(Key::ScenarioDone) }
 }
 
-#[derive(Properties, PartialEq)]
-pub struct StepsProps {
-    pub scenario: ScenarioText,
-    pub is_playing: bool,
-}
-
 /// The way through a lesson. Next is last, so that it never moves, and at the end it leads to the next lesson.
-#[component]
-pub fn Steps(StepsProps { scenario, is_playing }: &StepsProps) -> Html {
-    let t = &use_lab().texts;
+pub fn steps(t: &Texts, scenario: &ScenarioText) -> Html {
     let (class, (label, action)) = match scenario.next_lesson.filter(|_| !scenario.more) {
         Some(onward) => (classes!("primary", "next-lesson"), way_on(t, onward)),
         None => (classes!("primary"), (t.t(Key::ScenarioNext), Action::NextScenarioStep)),
@@ -106,29 +97,26 @@ pub fn Steps(StepsProps { scenario, is_playing }: &StepsProps) -> Html {
     let title = format!("{label} (PgDn)");
 
     html! {
-        <div class="next-row">
-            <span class="lesson-progress" data-testid="chapter">{ of(t, scenario) }</span>
-            { play_button(t, *is_playing, "round phone-play") }
+        <>
             if let Some(exercise) = scenario.next_exercise {
                 <Button class="your-turn" label={t.t(if scenario.is_exercise { Key::TurnAnother } else { Key::TurnTitle })} action={Action::Exercise(exercise)}/>
             } else if scenario.prepares_puzzle {
                 <Button class="to-the-end" label={t.t(Key::PuzzleStart)} action={Action::RunToEnd}/>
-            } else {
-                <Button class="ghost to-the-end" label={t.t(Key::ScenarioEnd)} action={Action::RunToEnd}
-                    disabled={!scenario.has_steps}/>
             }
             <Button label={t.t(Key::ScenarioPrev)} action={Action::PreviousScenarioStep} title={format!("{} (PgUp)", t.t(Key::ScenarioPrev))}/>
             <Button {class} {label} {action} {title} disabled={!scenario.more && scenario.next_lesson.is_none()}/>
-        </div>
+        </>
     }
 }
 
 /// `4 / 9 · about 2 min left`.
-fn of(t: &Texts, scenario: &ScenarioText) -> Html {
+pub fn progress(t: &Texts, scenario: &ScenarioText) -> Html {
     let (n, all) = scenario.place;
     let place = t.fill(Key::ScenarioOf, &[("n", &n), ("all", &all)]);
     let minutes = scenario.minutes_left;
     html! {
-        <>{ place } if minutes > 0 { <span>{ " · " }{ t.fill(Key::LessonMinutesLeft, &[("n", &minutes)]) }</span> }</>
+        <span class="lesson-progress" data-testid="chapter" style={format!("--done:{n};--all:{all}")}>
+            { place } if minutes > 0 { <span>{ " · " }{ t.fill(Key::LessonMinutesLeft, &[("n", &minutes)]) }</span> }
+        </span>
     }
 }

@@ -35,7 +35,9 @@ pub(super) fn use_lesson_focus(page: Option<Page>) -> Callback<FocusEvent> {
 
 /// Not out of a field, a dialog, or the page around an embed.
 fn may_move_focus(document: &Document) -> bool {
-    document.has_focus() == Ok(true) && browser::focus() != Focus::Field && find(document, ".dialog").is_none()
+    document.has_focus() == Ok(true)
+        && !matches!(browser::focus(), Focus::Field | Focus::Slider)
+        && find(document, ".dialog").is_none()
 }
 
 fn move_focus(document: &Document, page: &Page, last_focus: Focus) {

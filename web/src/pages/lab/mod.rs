@@ -15,5 +15,4 @@ pub mod stage_text;
 pub mod timeline;
 pub mod tree;
 pub mod view_switch;
-pub mod welcome;
 pub mod your_turn;

@@ -48,8 +48,10 @@ pub fn PlaceList(Props { servers, you }: &Props) -> Html {
     let Lab { texts, send } = use_lab();
     let list = use_node_ref();
     let chosen = list.clone();
-    let onchange =
-        send.reform(move |_| Action::View(ViewAction::TakePlace(value_of(&chosen).parse().ok().map(ServerId))));
+    let onchange = move |_| {
+        send.emit(Action::View(ViewAction::TakePlace(value_of(&chosen).parse().ok().map(ServerId))));
+        send.emit(Action::View(ViewAction::Following(true)));
+    };
 
     let places = servers.iter().map(|id| (id.to_string(), texts.fill(Key::TurnBe, &[("id", id)])));
     let entries = [(String::new(), texts.t(if you.is_some() { Key::TurnWatch } else { Key::TurnChoose }))]
@@ -59,17 +61,6 @@ pub fn PlaceList(Props { servers, you }: &Props) -> Html {
         <select class="place-list" ref={list} aria-label={texts.t(Key::TurnTitle)} {onchange}>
             { options(entries.collect(), &you.map(|id| id.to_string()).unwrap_or_default()) }
         </select>
-    }
-}
-
-/// Back and Next outside of a lesson.
-pub fn message_buttons(t: &Texts, (right, all): (usize, usize)) -> Html {
-    html! {
-        <div class="next-row">
-            <span class="lesson-progress">{ score(t, (right, all)) }</span>
-            <Button label={t.t(Key::ScenarioPrev)} action={Action::PreviousScenarioStep} title={format!("{} (PgUp)", t.t(Key::ScenarioPrev))}/>
-            <Button class="primary" label={t.t(Key::FollowNext)} action={Action::NextMessage} title={format!("{} (PgDn)", t.t(Key::FollowNext))}/>
-        </div>
     }
 }
 

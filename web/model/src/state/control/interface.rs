@@ -25,6 +25,18 @@ impl State {
         self.view_options.tree.opened = None;
     }
 
+    pub(super) fn escape(&mut self) {
+        if self.layout.tools {
+            self.layout.tools = false;
+        } else if self.menu.is_some() || self.view_options.tree.opened.is_some() {
+            self.set_menu(None);
+        } else if self.lasso {
+            self.lasso = false;
+        } else if let Some(choice) = self.way_back() {
+            self.choose_view(choice);
+        }
+    }
+
     pub(super) fn set_dialog(&mut self, dialog: Option<Dialog>) {
         if dialog == Some(Dialog::Share) {
             self.pause();

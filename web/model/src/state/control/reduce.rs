@@ -8,7 +8,7 @@ use crate::state::effect::Effect;
 use crate::state::lesson::{self, Guide};
 use crate::state::mode::Mode;
 use crate::state::notice::Notice;
-use crate::state::{State, command_input, time_travel};
+use crate::state::{State, command_input, layout, time_travel};
 use crate::texts::Key;
 use zebu_core::edition::Edition;
 use zebu_core::sim::WorldSpec;
@@ -20,6 +20,13 @@ const QUOTED_ZXID: usize = 24;
 impl State {
     /// Changes the state. Returns whether the page has to be drawn.
     pub fn reduce(&mut self, action: Action) -> bool {
+        // Without passages, a presenter's remote goes by waves.
+        let action = match action {
+            Action::NextScenarioStep if self.goes_by_waves() => Action::NextWave,
+            Action::PreviousScenarioStep if self.goes_by_waves() => Action::PreviousWave,
+            other => other,
+        };
+
         self.prepare_for(&action);
         let begins_run = matches!(action, Action::Route(_) | Action::Leave | Action::Setup { .. } | Action::Reset);
 
@@ -116,6 +123,7 @@ impl State {
             Action::Language(lang) => self.change_language(lang),
             Action::Classroom => self.layout.is_classroom = !self.layout.is_classroom,
             Action::Tools => self.layout.tools = !self.layout.tools,
+            Action::Escape => self.escape(),
             Action::Dismiss => self.notice = None,
             Action::Resize(w, h) if self.size == (w, h) => return false,
             Action::Resize(w, h) => {
@@ -132,6 +140,10 @@ impl State {
             self.look();
         }
         true
+    }
+
+    fn goes_by_waves(&self) -> bool {
+        self.scenario().is_none() && !self.is_following() && self.has_player()
     }
 
     /// Takes the actions that have another meaning in this mode. Returns whether the page has to be drawn.
@@ -173,6 +185,10 @@ impl State {
         }
         if !lesson::leaves_guide(action) {
             self.mode.set_guide(Guide::Off);
+        }
+
+        if layout::closes_tools(action) {
+            self.layout.tools = false;
         }
 
         let goes_on = matches!(

@@ -3,8 +3,8 @@
 #[cfg(test)]
 mod tests;
 
-use crate::action::Highlight;
 use crate::action::view_options::ViewOptions;
+use crate::action::{Highlight, View};
 use crate::history::event_index::Entry;
 use crate::history::timeline::Timeline;
 use crate::lessons::storyboard::NamedView;
@@ -55,6 +55,11 @@ impl SceneMemory {
     pub(super) fn recent<'a>(&self, events: &'a [Entry]) -> &'a [Entry] {
         let older = self.earlier.first().map_or(events.len(), |earlier| earlier.events);
         events.get(older.max(events.len().saturating_sub(MAX_RECENT))..).unwrap_or_default()
+    }
+
+    /// The view that the lesson asks for now.
+    pub(super) fn view_of(&self, lesson: &OpenLesson) -> Option<View> {
+        Some(lesson.show_of(self.passages_begun?)?.view.view())
     }
 
     /// The world before the recent events.

@@ -1,4 +1,4 @@
-//! Timed faults in the panel, in menus, and below the picture.
+//! Timed faults in the panel, in menus, and in Tools.
 
 use super::number_field::SKIP;
 use super::timed_form::{Subject, TimedFaultForm};
@@ -10,10 +10,8 @@ use zebu_core::sim::timed_fault::{FaultChange, ScheduledFault};
 use zebu_lab_model::action::{Action, Panel, Target, TimeAction};
 use zebu_lab_model::route::Route;
 use zebu_lab_model::state::State;
+use zebu_lab_model::state::suggestion::SKIP_SECONDS;
 use zebu_lab_model::texts::{Key, failures};
-
-/// What the button below the picture skips.
-const SKIP_SECONDS: u32 = 10;
 
 /// The form for any fault, and the scheduled ones.
 pub fn panel(state: &State, send: &Dispatch) -> Html {
@@ -59,26 +57,25 @@ pub fn menu(state: &State, target: Target) -> Html {
     }
 }
 
-/// The buttons of a run that has a deployment or timed faults.
-pub fn bar(state: &State) -> Html {
+/// The buttons of a run that has a deployment or timed faults. With those, skipping is the suggestion.
+pub fn buttons(state: &State) -> Html {
     let (texts, count) = (&state.texts, state.playback.timed_faults().len());
-    let is_timed = state.playback.deployment().is_some() || count > 0;
     let deployment = state.playback.deployment().filter(|_| !state.layout.is_embedded && !state.layout.is_classroom);
 
     html! {
         <>
-            if is_timed && state.scenario().is_none() {
+            if state.playback.deployment().is_some() && count == 0 && state.scenario().is_none() {
                 <Button label={texts.fill(Key::TimedSkipButton, &[("n", &SKIP_SECONDS)])}
                     title={texts.fill(Key::TimedSkipTitle, &[("n", &SKIP_SECONDS)])}
                     action={Action::Time(TimeAction::Skip(SKIP_SECONDS))}/>
             }
             if let Some(deployment) = deployment {
-                <a class="btn ghost edit-deployment" href={Route::Explore(vec![deployment.clone()]).to_string()}>
+                <a class="btn edit-deployment" href={Route::Explore(vec![deployment.clone()]).to_string()}>
                     { texts.t(Key::TimedDeployment) }
                 </a>
             }
             if count > 0 && state.layout.has_panels(&state.mode) {
-                <Button class="ghost fault-count" label={texts.fill(Key::TimedCount, &[("n", &count)])}
+                <Button class="fault-count" label={texts.fill(Key::TimedCount, &[("n", &count)])}
                     title={texts.t(Key::TimedList)} action={Action::Show(Panel::Faults)}/>
             }
         </>

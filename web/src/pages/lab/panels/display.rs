@@ -1,4 +1,4 @@
-//! The options of the picture, and the presenter's notes.
+//! How the servers are arranged.
 
 use crate::widgets::Button;
 use crate::widgets::context::{Lab, use_lab};
@@ -36,8 +36,6 @@ pub fn Display(Props { options }: &Props) -> Html {
             if !options.moved.is_empty() {
                 <Button label={t.t(Key::DisplayTidy)} action={Action::View(ViewAction::Tidy)}/>
             }
-            <Button label={t.t(Key::ServerDetails)} action={Action::View(ViewAction::Details)} pressed={options.details}/>
-            <Button label={t.t(Key::ClassroomNotes)} action={Action::Notes}/>
         </div>
     }
 }

@@ -20,7 +20,7 @@ pub fn time_buttons(state: &State, referee: &Referee) -> Html {
     let run = if state.player().is_playing() { t.t(Key::PuzzleHalt) } else { t.t(Key::PuzzleRun) };
 
     html! {
-        <div class="next-row">
+        <>
             <span class="lesson-progress" data-testid="chapter">{ place }</span>
             if let Some(onward) = onward {
                 { next_lesson(t, onward) }
@@ -29,7 +29,7 @@ pub fn time_buttons(state: &State, referee: &Referee) -> Html {
                     title={format!("{} (PgDn)", t.t(Key::PuzzleNextEvent))}/>
                 <Button class="primary" label={run} action={Action::Toggle}/>
             }
-        </div>
+        </>
     }
 }
 

@@ -14,7 +14,6 @@ use zebu_lab_model::action::view_options::ViewAction;
 use zebu_lab_model::action::{Action, TimeAction, View};
 use zebu_lab_model::drawing::point;
 use zebu_lab_model::history::branches::BranchView;
-use zebu_lab_model::history::milestones::Milestone;
 use zebu_lab_model::history::run_until::Goal;
 use zebu_lab_model::pictures::colours::epoch_class;
 use zebu_lab_model::texts::{Key, Texts, captions, failures, next_event};
@@ -189,13 +188,6 @@ fn bookmark(t: &Texts, index: usize, mark: &Bookmark, send: &Dispatch) -> Html {
 fn zxid_of(text: &str) -> Option<Zxid> {
     let (epoch, counter) = text.trim().split_once(':')?;
     Some(Zxid::new(Epoch(epoch.trim().parse().ok()?), counter.trim().parse().ok()?))
-}
-
-/// The turns at which a step stopped, in words.
-pub fn stopped(t: &Texts, milestones: &[Milestone]) -> Option<String> {
-    let mut names: Vec<String> = milestones.iter().map(|turn| t.t(turn.text_key())).collect();
-    names.dedup();
-    (!names.is_empty()).then(|| t.fill(Key::TimeTravelStopped, &[("what", &names.join(", "))]))
 }
 
 /// A small picture of another moment; `share` says where over the timeline it stands, 0 to 1.
