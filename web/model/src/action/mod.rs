@@ -79,8 +79,6 @@ pub enum Action {
     PreviousWave,
     /// Pause, and follow this through its consequences.
     Follow(crate::follow::Thread),
-    /// To the next important event.
-    NextMilestone,
     /// To the next message that matters, with following on.
     NextMessage,
     /// The student's decision in a server's place.

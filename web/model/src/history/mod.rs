@@ -12,7 +12,6 @@ pub mod importance;
 mod leaders;
 pub mod load;
 pub mod messages;
-pub mod milestones;
 pub mod playback;
 pub mod relocation;
 pub mod run_until;

@@ -2,7 +2,6 @@
 
 use crate::history::driver::Driver;
 use crate::history::importance::{Importance, importance};
-use crate::history::milestones::{Milestone, milestones};
 use crate::history::timeline::{StepResult, Timeline};
 use crate::puzzle::referee::Verdict;
 use zebu_core::id::{Epoch, ServerId, Zxid};
@@ -15,8 +14,6 @@ pub enum Goal {
     /// A moment of the branch.
     Moment(u64),
     Moves(u64),
-    /// The next milestone, or the next step of the scenario.
-    Milestone,
     /// The next event with a caption, or a new verdict in a puzzle.
     Caption,
     Reply,
@@ -54,8 +51,7 @@ pub struct RunUntil {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RunResult {
     Unfinished,
-    /// The goal is reached; with the milestones, if that was the goal.
-    Reached(Vec<Milestone>),
+    Reached,
     /// The goal was not reached within the limit.
     NotFound,
     Idle,
@@ -66,7 +62,7 @@ impl RunUntil {
         let left = match goal {
             // The instant comes for certain, however high the load is.
             Goal::Passed(_) => u64::MAX,
-            Goal::Milestone | Goal::Reply | Goal::Message(_) => NEARBY,
+            Goal::Reply | Goal::Message(_) => NEARBY,
             Goal::Caption => NEXT_CAPTION,
             _ => FARTHEST,
         };
@@ -87,40 +83,34 @@ impl RunUntil {
             Goal::Leader(after) => leads_after(timeline.driver(), after),
             Goal::End => timeline.driver().outcome().is_some(),
             Goal::Passed(at) => timeline.world().next_event_time().is_none_or(|next| next > at),
-            Goal::Milestone | Goal::Caption | Goal::Reply | Goal::ScenarioStep | Goal::Message(_) => false,
+            Goal::Caption | Goal::Reply | Goal::ScenarioStep | Goal::Message(_) => false,
         }
     }
 
-    fn reached(&self, timeline: &Timeline, happened: &StepResult) -> Option<Vec<Milestone>> {
+    fn reached(&self, timeline: &Timeline, happened: &StepResult) -> bool {
         match self.goal {
-            Goal::Milestone => {
-                let milestones = milestones(&happened.records, timeline.world().leader());
-                (!milestones.is_empty() || happened.moved.starts_step).then_some(milestones)
-            }
             Goal::Caption => {
                 let is_told = happened.records.iter().any(|record| importance(&record.event) >= Importance::Step);
-                (is_told || timeline.driver().verdict() != self.verdict).then(Vec::new)
+                is_told || timeline.driver().verdict() != self.verdict
             }
-            Goal::Reply => {
-                happened.records.iter().any(|r| matches!(r.event, TraceEvent::Answered { .. })).then(Vec::new)
-            }
+            Goal::Reply => happened.records.iter().any(|r| matches!(r.event, TraceEvent::Answered { .. })),
             Goal::Message(wanted) => {
                 let gone = |event: &TraceEvent| match event {
                     TraceEvent::Delivered { id, .. } | TraceEvent::Lost { id, .. } => *id == wanted,
                     _ => false,
                 };
-                happened.records.iter().any(|r| gone(&r.event)).then(Vec::new)
+                happened.records.iter().any(|r| gone(&r.event))
             }
-            Goal::ScenarioStep => (happened.moved.starts_step || timeline.driver().outcome().is_some()).then(Vec::new),
+            Goal::ScenarioStep => happened.moved.starts_step || timeline.driver().outcome().is_some(),
             // Only new records can change these, and looking at the world is expensive.
-            Goal::Leader(_) | Goal::Committed(..) | Goal::Broken if !has_news(happened) => None,
-            _ => self.holds_now(timeline).then(Vec::new),
+            Goal::Leader(_) | Goal::Committed(..) | Goal::Broken if !has_news(happened) => false,
+            _ => self.holds_now(timeline),
         }
     }
 
     pub fn advance(&mut self, timeline: &mut Timeline, moves: u64) -> RunResult {
         if self.holds_now(timeline) {
-            return RunResult::Reached(Vec::new());
+            return RunResult::Reached;
         }
         for _ in 0..moves {
             if self.left == 0 {
@@ -128,8 +118,8 @@ impl RunUntil {
             }
             self.left -= 1;
             let Some(happened) = timeline.step() else { return RunResult::Idle };
-            if let Some(milestones) = self.reached(timeline, &happened) {
-                return RunResult::Reached(milestones);
+            if self.reached(timeline, &happened) {
+                return RunResult::Reached;
             }
         }
         RunResult::Unfinished
@@ -170,26 +160,6 @@ mod tests {
     }
 
     #[test]
-    fn next_important_event_stops_at_each_of_the_eight_milestones() {
-        let mut t = fresh(WorldSpec::default());
-        t.command(Command::Connect { client: ClientId(0), server: ServerId(1) }).unwrap();
-        ask(&mut t, "create /a 1");
-        let mut seen = BTreeSet::new();
-        for _ in 0..400 {
-            let before = t.moment();
-            match go(&mut t, Goal::Milestone) {
-                RunResult::Reached(milestones) => seen.extend(milestones),
-                other => panic!("{other:?}"),
-            }
-            assert!(t.moment() > before);
-            if seen.len() == Milestone::ALL.len() {
-                return;
-            }
-        }
-        panic!("only {seen:?}");
-    }
-
-    #[test]
     fn next_response_stops_at_the_next_response() {
         let mut t = fresh(WorldSpec::default());
         go(&mut t, Goal::Leader(Epoch(0)));
@@ -198,7 +168,7 @@ mod tests {
             ask(&mut t, &format!("create /n{n} 1"));
         }
         for answered in 1..=3 {
-            assert_eq!(go(&mut t, Goal::Reply), RunResult::Reached(Vec::new()));
+            assert_eq!(go(&mut t, Goal::Reply), RunResult::Reached);
             let transcript = &t.world().view().clients[0].transcript;
             assert_eq!(transcript.iter().filter(|t| !t.is_pending()).count(), answered);
         }
@@ -207,7 +177,7 @@ mod tests {
     #[test]
     fn a_run_stops_at_the_first_event_at_which_its_goal_holds() {
         let mut t = fresh(WorldSpec::default());
-        assert_eq!(go(&mut t, Goal::Leader(Epoch(0))), RunResult::Reached(Vec::new()));
+        assert_eq!(go(&mut t, Goal::Leader(Epoch(0))), RunResult::Reached);
         let leader = t.world().leader().unwrap();
         let first = t.moment();
         t.seek(first - 1);
@@ -217,13 +187,13 @@ mod tests {
         ask(&mut t, "create /a 1");
         let zxid = Zxid::new(Epoch(1), 2);
         let other = if leader == ServerId(4) { ServerId(3) } else { ServerId(4) };
-        assert_eq!(go(&mut t, Goal::Committed(zxid, other)), RunResult::Reached(Vec::new()));
+        assert_eq!(go(&mut t, Goal::Committed(zxid, other)), RunResult::Reached);
         let there = t.moment();
         assert_eq!(committed(t.driver(), other), Some(zxid));
         t.seek(there - 1);
         assert!(committed(t.driver(), other) < Some(zxid));
         t.command(Command::Kill { server: leader }).unwrap();
-        assert_eq!(go(&mut t, Goal::Leader(Epoch(1))), RunResult::Reached(Vec::new()));
+        assert_eq!(go(&mut t, Goal::Leader(Epoch(1))), RunResult::Reached);
         assert_ne!(t.world().leader(), Some(leader));
     }
 
@@ -235,7 +205,7 @@ mod tests {
         t.command(Command::Connect { client: ClientId(0), server: leader }).unwrap();
         t.command(Command::Partition { groups: vec![vec![leader]] }).unwrap();
         ask(&mut t, "create /a 1");
-        assert_eq!(go(&mut t, Goal::Broken), RunResult::Reached(Vec::new()));
+        assert_eq!(go(&mut t, Goal::Broken), RunResult::Reached);
         let mut well = fresh(WorldSpec::default());
         let mut run_until = RunUntil { goal: Goal::Broken, start: 0, left: 2000, verdict: None };
         assert_eq!(run_until.advance(&mut well, 1500), RunResult::Unfinished);

@@ -26,27 +26,22 @@ fn drawn(state: &State, view: View) -> String {
 }
 
 #[test]
-fn the_next_milestone_stops_at_each_kind_of_important_event_and_says_why() {
-    let (mut state, mut kinds, mut reasons) = (State::at("#/?paused"), BTreeSet::new(), String::new());
-    for _ in 0..150 {
+fn the_events_of_an_election_and_a_write_say_why_they_happen() {
+    let (mut state, mut reasons) = (State::at("#/?paused"), String::new());
+    for _ in 0..400 {
         if state.playback.leader().is_some() && state.view().clients.is_empty() {
             connect(&mut state);
             create(&mut state, "/a");
         }
-        state.act(Action::NextMilestone);
-        kinds.extend(state.time.stopped_at(state.timeline()).iter().map(|milestone| format!("{milestone:?}")));
+        state.act(Action::Step);
         reasons.extend(
             state
                 .narrator()
                 .caption_entry()
                 .and_then(|entry| Some(captions::caption(&state.texts, &entry.what, 3)?.why)),
         );
-        if kinds.len() == 8 {
-            break;
-        }
     }
 
-    assert_eq!(kinds.len(), 8, "{kinds:?}");
     assert!(reasons.contains("same epoch, same zxid, larger id ("), "{reasons}");
 }
 

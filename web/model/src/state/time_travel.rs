@@ -2,7 +2,6 @@
 
 use crate::action::Dialog;
 use crate::history::branch_diff::Comparison;
-use crate::history::milestones::Milestone;
 use crate::history::run_until::{Goal, RunResult, RunUntil};
 use crate::history::timeline::Timeline;
 use crate::live::knowledge;
@@ -55,8 +54,6 @@ pub(super) struct Arrival {
 #[derive(Default)]
 pub struct TimeTravel {
     pending: Option<PendingRun>,
-    /// The milestones at which the last run stopped, and the moment.
-    stopped: Option<(u64, Vec<Milestone>)>,
     pub bookmarks: Vec<Bookmark>,
     /// The moment the pointer is over, and the world then.
     pub preview: Option<(u64, Rc<WorldView>)>,
@@ -71,14 +68,6 @@ impl TimeTravel {
     /// The goal of the current run to a goal, if there is one.
     pub fn goal(&self) -> Option<&Goal> {
         self.pending.as_ref().map(|pending| &pending.run_until.goal)
-    }
-
-    /// The milestones at which the last run stopped, while it is still there.
-    pub fn stopped_at(&self, timeline: &Timeline) -> &[Milestone] {
-        match &self.stopped {
-            Some((moment, milestones)) if *moment == timeline.moment() => milestones,
-            _ => &[],
-        }
     }
 
     pub(super) fn start(&mut self, pending: PendingRun) {
@@ -99,10 +88,7 @@ impl TimeTravel {
                 playback.note_jump();
                 return None;
             }
-            RunResult::Reached(milestones) => {
-                self.stopped = Some((timeline.moment(), milestones));
-                None
-            }
+            RunResult::Reached => None,
             RunResult::NotFound if pending.returns_to.is_some() => {
                 Some(Notice::new(Key::TimedPartlyComputed).with("time", texts.duration(timeline.world().now().0)))
             }

@@ -2,7 +2,6 @@
 
 use crate::action::view_options::ViewAction;
 use crate::action::{Action, Dialog, LiveAction, TimeAction};
-use crate::history::run_until::Goal;
 use crate::settings::free_world;
 use crate::state::effect::Effect;
 use crate::state::lesson::{self, Guide};
@@ -67,7 +66,6 @@ impl State {
             Action::PreviousWave => self.previous_wave(),
             Action::Step => self.step_forward(),
             Action::StepBack => self.pause_at(self.playback.timeline.moment().saturating_sub(1)),
-            Action::NextMilestone => self.until(Goal::Milestone),
             // Only following takes these.
             Action::NextMessage | Action::Follow(_) | Action::Decide(_) => return false,
             Action::Exercise(exercise) => {
