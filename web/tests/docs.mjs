@@ -89,7 +89,8 @@ async function firstScreen(locale) {
   await page.locator('.invitation .primary').focus();
   await record(600);
   await page.keyboard.press('Enter');
-  while ((await page.locator('.way-on').count()) < 3) await record(FRAME_MS);
+  await record(FRAME_MS);
+  while (await page.locator('.suggestion[aria-disabled]').count()) await record(FRAME_MS);
   await record(4000);
   frames.at(-1).ms = 2000;
 

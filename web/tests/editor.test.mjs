@@ -19,7 +19,7 @@ test('a recorded lesson with a question survives a reload, and its link opens in
   await field(lab, 'Title').fill('Two crashes');
   for (const [index, caption] of CAPTIONS.entries()) {
     if (index > 0) await lab.press(`Stop server ${index}`);
-    for (let step = 0; step < 3; step += 1) await lab.press('Step');
+    for (let step = 0; step < 3; step += 1) await lab.press('One event forward');
     await click(lab, 'Add a caption here');
     await lab.page.keyboard.insertText(caption);
   }

@@ -18,7 +18,7 @@ for (const options of ['commit-without-quorum --model', 'old-quorum-only --recon
     const status = lab.page.locator('.run-position', { hasText: `event ${moment} of` });
     await status.waitFor({ state: 'attached', timeout: 60_000 });
     assert.equal(await lab.page.locator('.violation').count(), 0);
-    await lab.press('Step');
+    await lab.press('One event forward');
     await lab.page.locator('.violation button').click();
     await lab.page.locator('[data-broken]', { hasText: why }).waitFor();
   });

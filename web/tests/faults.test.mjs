@@ -31,7 +31,7 @@ async function flying(lab, name) {
   for (let step = 0; step < 200; step += 1) {
     const found = lab.page.getByTestId('messages').getByRole('button', { name, includeHidden: true });
     if (await found.count()) return found.first();
-    await lab.press('Step');
+    await lab.press('One event forward');
   }
   throw new Error(`no ${name} within 200 steps`);
 }
@@ -55,7 +55,7 @@ test('members change by buttons: a new server comes, votes, and both quorums are
   await lab.page.locator('[data-member="6"]').selectOption('voter');
   await lab.page.locator('[data-member="1"]').selectOption('none');
   await lab.press('Request the change');
-  for (let step = 0; step < 400 && !(await lab.page.getByTestId('members-proposed').count()); step += 1) await lab.press('Step');
+  for (let step = 0; step < 400 && !(await lab.page.getByTestId('members-proposed').count()); step += 1) await lab.press('One event forward');
   assert.match(await lab.text('members-proposed'), /Voters: 2, 3, 4, 5, 6\./);
   await lab.view('logs');
   assert.match(await lab.page.locator('.stage-box .diagram-verdict').textContent(), /of 3 ACKs from the old voters, and \d of 3 from the new/);
@@ -161,9 +161,7 @@ test('a rule for the next message acts once and disappears', async () => {
   await lab.press('Add rule');
   assert.match(await state(lab), /Rule for the next COMMIT, .*: Hold/);
   await lab.send('create /a 1', leader.id);
-  for (let turn = 0; turn < 40 && /the next COMMIT/.test(await state(lab)); turn += 1) {
-    await lab.press('Next important event');
-  }
+  await lab.stepUntil('the rule has acted', async () => !/the next COMMIT/.test(await state(lab)));
   assert.match(await state(lab), /messages held: [1-9]/);
   assert.doesNotMatch(await state(lab), /the next COMMIT/);
 });
@@ -199,7 +197,7 @@ test('the session of a client that is killed runs out, and its ephemeral znode g
   // The client's last message may still have to reach the leader, which extends the session once.
   const seen = [await share()];
   while (seen.length < 10 && !(seen.at(-1) < seen.at(-2))) {
-    for (let turn = 0; turn < 60; turn += 1) await lab.press('Step');
+    for (let turn = 0; turn < 60; turn += 1) await lab.press('One event forward');
     seen.push(await share());
   }
   assert.ok(seen.at(-1) < seen.at(-2), `it never runs out: ${seen}`);

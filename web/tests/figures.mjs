@@ -30,7 +30,7 @@ export function report(limits) {
 // Shows a view, unless this build of the lab has none of that name. Older builds have only the servers.
 export async function showView(lab, view) {
   if (view === 'servers') return true;
-  const isMissing = process.env.ZEBU_DIST && !(await lab.page.locator('.view-list').count());
+  const isMissing = process.env.ZEBU_DIST && !(await lab.views()).includes(view);
   if (isMissing) console.log(`${process.env.ZEBU_DIST} has no view "${view}"`);
   else await lab.view(view);
   return !isMissing;

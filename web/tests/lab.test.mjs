@@ -70,15 +70,15 @@ test('a step back after a step gives the identical digest', async () => {
   await lab.go(ELECTED);
   const digests = [await lab.text('digest')];
   for (let step = 0; step < 12; step += 1) {
-    await lab.press('Step');
+    await lab.press('One event forward');
     digests.push(await changed(digests.at(-1)));
   }
   for (let step = 11; step >= 0; step -= 1) {
-    await lab.press('Step back');
+    await lab.press('One event back');
     await waitForDigest(digests[step], `after going back to step ${step}`);
   }
   for (let step = 1; step <= 12; step += 1) {
-    await lab.press('Step');
+    await lab.press('One event forward');
     await waitForDigest(digests[step], `after going forward again to step ${step}`);
   }
 });

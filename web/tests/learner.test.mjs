@@ -53,12 +53,12 @@ test('a phone shows the picture, the question and all choices together', async (
   assert.deepEqual(await lab.page.evaluate(hiddenQuestions, lessonNames().flatMap(questionsOf)), []);
 });
 
-test('a phone shows all of Play, however long the question is', async () => {
+test('a phone shows all of Next, however long the question is', async () => {
   const lab = await fresh(on, { hash: '#/s/one-recovery?paused', viewport: { width: 390, height: 844 }, hasTouch: true, reducedMotion: 'reduce' });
   await reach(lab, '.choice');
 
-  const play = lab.page.getByRole('button', { name: 'Play', exact: true });
-  const { y, height } = await play.boundingBox();
+  const next = lab.page.getByRole('button', { name: 'Next', exact: true });
+  const { y, height } = await next.boundingBox();
   const row = await lab.page.locator('.next-row').boundingBox();
   assert.ok(y >= row.y && y + height <= 844, `${y} ${height}`);
 });

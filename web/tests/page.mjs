@@ -168,18 +168,34 @@ export class Lab {
     await this.arrived();
   }
 
-  // Opens panels by their names in `Panel::name`. A lesson first has to show its tools.
+  // Opens panels by their names in `Panel::name`.
   async panel(...names) {
-    if (!(await this.page.locator('.panel-buttons').count())) await this.page.getByRole('button', { name: /^(Tools|工具)$/ }).dispatchEvent('click');
     for (const name of names) {
       await this.page.locator(`[data-opens="${name}"]`).evaluate((button) => button.ariaExpanded === 'true' || button.click());
       await this.page.locator(`[data-panel="${name}"]`).waitFor({ state: 'attached' });
     }
   }
 
+  /**
+   * Opens the sheet of tools. `press`, `panel` and `view` reach its buttons without that.
+   * @returns {Promise<void>}
+   */
+  async tools() {
+    if (await this.page.locator('.tools').isHidden()) await this.page.locator('.tools-button').click();
+    await this.page.locator('.tools').waitFor();
+  }
+
+  /**
+   * The names of the views that this run offers.
+   * @returns {Promise<string[]>}
+   */
+  views() {
+    return this.page.locator('.view-list button').evaluateAll((all) => all.map((button) => button.className.split('shows-')[1]));
+  }
+
   // Shows a picture by its name in `View::name`.
   async view(name) {
-    await this.page.locator('.view-list').selectOption(name, { force: true });
+    await this.page.locator(`.view-list .shows-${name}`).dispatchEvent('click');
     await this.page.locator(`.app[data-centre="${name}"]`).waitFor();
   }
 

@@ -38,7 +38,7 @@ test('the course finds a lesson, which plays to its end in both languages', asyn
 test('each view and each panel shows a run', async () => {
   const lab = await fresh(on, { hash: '#/s/leader-in-minority?run=end' });
   await lab.panel('clients');
-  const views = await lab.page.locator('.view-list option').evaluateAll((all) => all.map((one) => one.value));
+  const views = await lab.views();
   const panels = await lab.page.locator('[data-opens]').evaluateAll((all) => all.map((one) => one.dataset.opens));
   assert.ok(views.includes('tree') && panels.includes('faults'), `${views} ${panels}`);
 
@@ -97,6 +97,9 @@ test('Live waits for the demo, says that its servers are coming, and shows them 
 
   await lab.page.unroute('**/live/**');
   await shows(lab, '.health-headline', 'The ensemble survives 1 more failure');
+
+  const controls = await lab.page.locator('.foot button:visible').allTextContents();
+  assert.deepEqual(controls, ['Health', 'Znodes', 'Applications', 'Incidents', 'Stage', 'Stop the leader', 'Tools']);
 
   // A suspended process accepts requests, and answers them only when it continues.
   const held = [];

@@ -34,8 +34,7 @@ test('what a server is stands on it in words and numbers, and its phases along t
   assert.equal(words.filter((word) => word === 'leader').length, 1, `${words}`);
   assert.deepEqual(await lab.page.locator('.server-number').allTextContents(), ['1', '2', '3', '4', '5']);
   // On request, its log has the zxids of the newest transactions. The committed ones are solid.
-  await lab.panel('display');
-  await lab.press('Zxids and phases');
+  await lab.press('Packet names and zxids');
   await lab.page.locator('[data-moving]').waitFor({ state: 'detached' });
   for (const server of await lab.servers()) {
     const last = (entries) => lab.page.locator(`.server[data-key="${server.id}"] ${entries} text`).last().textContent();
@@ -43,12 +42,12 @@ test('what a server is stands on it in words and numbers, and its phases along t
   }
   await lab.panel('timeline');
   await settle(lab);
-  const bands = await lab.page.locator('.bands .band').evaluateAll((all) => all.map((band) => [...band.classList].join(' ')));
+  const bands = await lab.page.locator('.lanes .band').evaluateAll((all) => all.map((band) => [...band.classList].join(' ')));
   for (const phase of ['looking', 'joining', 'syncing', 'leads', 'follows', 'gone']) {
     assert.ok(bands.some((band) => band.includes(phase)), `${phase} in ${[...new Set(bands)]}`);
   }
   // The phase is a word, too, wherever there is room for it, and no word is cut.
-  const said = await lab.page.locator('.bands .band').evaluateAll((all) => all.flatMap((band) => {
+  const said = await lab.page.locator('.lanes .band').evaluateAll((all) => all.flatMap((band) => {
     const word = band.querySelector('span');
     if (!word || getComputedStyle(word).display === 'none') return [];
     return [{ word: word.textContent, fits: word.scrollWidth <= band.clientWidth, wide: band.clientWidth }];
@@ -73,7 +72,7 @@ test('the log of a dead server stays, and votes for it no longer count', async (
   assert.match(await kept.textContent(), /1:2 \/a=1 · committed/, 'its write is still shown as committed');
   await lab.view('votes');
   const old = lab.page.locator('.diagram .alarm-text', { hasText: `old vote for ${leader.id}` });
-  for (let i = 0; i < 60 && !(await old.count()); i += 1) await lab.press('Step');
+  for (let i = 0; i < 60 && !(await old.count()); i += 1) await lab.press('One event forward');
   assert.ok(await old.count(), 'the votes for it are marked');
   assert.match(await lab.page.locator('.diagram-verdict').textContent(), /needs 3 votes and has 1/);
 });
@@ -82,14 +81,14 @@ test('votes are labelled, a meter counts them, the board names the comparison th
   const lab = await open({ hash: '#/?paused' });
   await lab.view('votes');
   const deciding = lab.page.locator('.diagram g:has(> .vote-deciding) > text');
-  for (let i = 0; i < 40 && !(await deciding.count()); i += 1) await lab.press('Step');
+  for (let i = 0; i < 40 && !(await deciding.count()); i += 1) await lab.press('One event forward');
   assert.match((await deciding.allTextContents()).join(' '), /^3\. id \d \d > decides$/);
   await lab.view('servers');
   assert.ok(await lab.page.locator('.quorum-answer').count(), 'a vote is in the meter');
   let labels = [];
   const votes = () => labels.some((label) => /^VOTE \d$/.test(label));
   for (let i = 0; i < 40 && !votes(); i += 1) {
-    await lab.press('Step');
+    await lab.press('One event forward');
     await settle(lab);
     labels = await lab.page.locator('.packet:not([display="none"]) text').allTextContents();
   }
@@ -101,7 +100,7 @@ test('meters, logs, watches, disks and what only a leader knows', async () => {
   await lab.panel('server');
   await lab.view('logs');
   const meter = lab.page.locator('.stage-box [aria-label$="only logged · 2 of 3 ACKs"]');
-  for (let i = 0; i < 60 && !(await meter.count()); i += 1) await lab.press('Step');
+  for (let i = 0; i < 60 && !(await meter.count()); i += 1) await lab.press('One event forward');
   await meter.first().waitFor({ state: 'attached' });
   await lab.page.evaluate(() => document.activeElement?.blur());
   await lab.page.keyboard.press('5');
@@ -144,7 +143,7 @@ test('nothing lies on what is written on a message', async () => {
     });
     let messages = 0;
     for (let step = 0; step < 30; step += 1) {
-      await lab.press('Step');
+      await lab.press('One event forward');
       await lab.still();
       const { seen, covered } = await look();
       assert.deepEqual(covered, [], `${viewport.width}, step ${step}`);
@@ -164,7 +163,7 @@ test('a change of members is told in short, with both quorums, and leaves the st
     await lab.view('servers');
     return lab.page.locator('.quorum').first().textContent();
   };
-  for (let i = 0; i < 200 && !/old voters/.test(await meters()); i += 1) await lab.press('Step');
+  for (let i = 0; i < 200 && !/old voters/.test(await meters()); i += 1) await lab.press('One event forward');
   assert.match(await meters(), /old voters: \d, needs 2.*new voters: \d, needs 3/);
   const asked = lab.page.locator('.talk .brief').first();
   assert.equal(await asked.locator('summary').textContent(), 'reconfig Joining: 4, 5');
@@ -173,7 +172,7 @@ test('a change of members is told in short, with both quorums, and leaves the st
 
 test('the space-time diagram has the same run, and an event lights its causes and effects', async () => {
   const lab = await passage('leader-in-minority', 3);
-  for (let i = 0; i < 3; i += 1) await lab.press('Step');
+  for (let i = 0; i < 3; i += 1) await lab.press('One event forward');
   await lab.view('space-time');
   await lab.page.getByTestId('spacetime').waitFor();
   assert.ok(await lab.page.locator('.space-time-message.held').count(), 'messages held by the cut');
@@ -193,7 +192,7 @@ test('the figures are counts of the event log', async () => {
   const count = async (name) => Number(await lab.page.locator(`[data-count="${name}"]`).textContent());
   const sent = await count('sent');
   assert.ok(sent > 100 && (await count('delivered')) <= sent && (await count('syncs')) > 5);
-  await lab.press('Step back');
+  await lab.press('One event back');
   await settle(lab);
   assert.ok((await count('sent')) <= sent);
 });
@@ -304,7 +303,6 @@ test('classroom mode has words of 18 pixels and more, a black screen and a large
 
 test('the presenter has a separate window, and closing it does no harm', async () => {
   const lab = await passage('leader-in-minority', 2);
-  await lab.panel('display');
   const [notes] = await Promise.all([lab.context.waitForEvent('page'), lab.press('Presenter\'s notes')]);
   const said = notes.locator('#note').filter({ hasText: 'Client A writes' });
   for (let i = 0; i < 6 && !(await said.count()); i += 1) {
@@ -315,7 +313,7 @@ test('the presenter has a separate window, and closing it does no harm', async (
   await notes.locator('#next').filter({ hasText: 'heard no leader' }).waitFor();
   await notes.close();
   const before = Number(await lab.text('events'));
-  await lab.press('Step');
+  await lab.press('One event forward');
   await settle(lab);
   assert.ok(Number(await lab.text('events')) >= before);
 });
@@ -335,7 +333,7 @@ test('a run becomes a lesson in the editor', async () => {
   const lab = await open({ hash: '#/?step=200' });
   await lab.panel('timeline');
   await lab.press('Stop server 2');
-  for (let i = 0; i < 12; i += 1) await lab.press('Step');
+  for (let i = 0; i < 12; i += 1) await lab.press('One event forward');
   const servers = JSON.stringify(await lab.servers());
   await lab.press('Make a lesson of this run');
   await lab.button('Add a caption here').waitFor();
@@ -367,7 +365,7 @@ test('everything by keyboard, the live region speaks', async () => {
   assert.equal(await live.getAttribute('aria-live'), 'polite');
   const before = await live.textContent();
   await lab.press('Stop server 3');
-  await lab.press('Step');
+  await lab.press('One event forward');
   await settle(lab);
   assert.notEqual(await live.textContent(), before);
 });

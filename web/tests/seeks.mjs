@@ -16,7 +16,7 @@ try {
   const lab = await Lab.open(browser, host.url, { viewport: { width: 1920, height: 1080 }, hash: longRun(events) });
   await lab.page.waitForFunction(() => !document.querySelector('[data-testid="travel"]'), undefined, { timeout: 600_000 });
   const limits = [];
-  const views = await lab.page.locator('.view-list option').evaluateAll((options) => options.map((option) => option.value));
+  const views = await lab.views();
   const seeks = [...new Set(['servers', ...views])].map((view) => [`a seek in view ${view}`, drag, view]);
   for (const [what, act, view] of [['a preview', hover, 'servers'], ...seeks]) {
     if (!(await showView(lab, view))) continue;

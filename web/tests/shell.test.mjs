@@ -16,11 +16,10 @@ test('on the first screen one click stops the leader, writes resume, and free mo
   const before = await picture(lab);
   await lab.button('Stop the leader').click();
   await lab.until('a write in epoch 2', (servers) => servers.some((server) => committedOf(server) > zxid('2:0')));
-  const ways = await lab.page.locator('.way-on b').allTextContents();
-  assert.deepEqual(ways, ['Course', 'Explore', 'Free mode', 'Live']);
   assert.deepEqual(await picture(lab), before);
 
-  await lab.page.getByRole('button', { name: /^Free mode / }).click();
+  await lab.button('Free mode').click();
+  await lab.tools();
   await lab.button('Break something').waitFor();
   assert.equal((await lab.servers())[first.id - 1].state, 'down');
 });
@@ -31,6 +30,7 @@ test('free mode gives the picture 60 % of a laptop, and panels stay as they were
   assert.ok(whole.width * whole.height >= 0.6 * LAPTOP.width * LAPTOP.height, JSON.stringify(whole));
   assert.equal(await lab.page.locator('[data-panel]').count(), 0);
 
+  await lab.tools();
   await lab.button('Break something').click();
   await lab.page.reload();
   await lab.page.locator('[data-panel="faults"]').waitFor();
@@ -39,11 +39,11 @@ test('free mode gives the picture 60 % of a laptop, and panels stay as they were
   await lab.button('Close this panel').click();
   assert.deepEqual(await picture(lab), whole);
 
-  const repair = lab.page.locator('.repair-links');
+  const repair = lab.page.locator('.suggestion', { hasText: 'Repair all links' });
   await repair.click();
   await repair.waitFor({ state: 'detached' });
   await lab.page.setViewportSize({ width: 390, height: 844 });
-  assert.ok((await picture(lab)).height >= 400);
+  assert.ok((await picture(lab)).height >= 580);
 });
 
 test('the top bar has the same entries everywhere, and leads from the comparison to the lab', async () => {
@@ -59,5 +59,6 @@ test('the top bar has the same entries everywhere, and leads from the comparison
   await lab.press('New ensemble');
   await lab.page.getByLabel('Allow reconfiguration').check();
   await lab.press('Start new run');
+  await lab.tools();
   await lab.button('Members').waitFor();
 });

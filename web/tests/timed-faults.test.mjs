@@ -21,7 +21,7 @@ test('a slow disk has the typed size, and ends by itself', async () => {
   await pane.getByLabel('Lasts').fill('2.5');
   await lab.press('Add fault');
   await pane.getByText('Disk syncs of server 2 take 3.9 s longer').waitFor();
-  await lab.press('+10 s');
+  await lab.press('Skip 10 s');
   await pane.locator('li').waitFor({ state: 'detached' });
 });
 
@@ -42,6 +42,7 @@ test('a link between sites is cut during playback, and a reload keeps the fault'
   await pane.getByRole('button', { name: 'Cancel' }).click();
   await pane.locator('li').waitFor({ state: 'detached' });
 
+  await lab.tools();
   const back = lab.page.getByRole('link', { name: 'Edit deployment' });
   assert.equal(await back.getAttribute('href'), '#/explore/two-sites');
 });

@@ -24,7 +24,7 @@ async function opened(lab, text) {
 // The page lives: it steps.
 async function goesOn(lab) {
   const before = await lab.text('events');
-  await lab.press('Step');
+  await lab.press('One event forward');
   await lab.page.waitForFunction((n) => document.querySelector('[data-testid="events"]').textContent !== n, before);
 }
 
@@ -93,10 +93,10 @@ test('a run that has used its memory stops with a word, can go back, and begins 
   await lab.page.getByTestId('travel').waitFor({ state: 'detached' });
   const end = await lab.text('events');
   await lab.press('Close');
-  await lab.press('Step');
+  await lab.press('One event forward');
   await lab.page.getByTestId('notice').filter({ hasText: 'memory limit of 8 MB' }).waitFor();
   assert.equal(await lab.text('events'), end);
-  await lab.press('Step back');
+  await lab.press('One event back');
   await goesOn(lab);
   await lab.go('#/?paused');
   await lab.page.waitForFunction(() => document.querySelector('[data-testid="events"]').textContent === '0');
