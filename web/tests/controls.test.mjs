@@ -72,6 +72,7 @@ for (const [viewport, height, colorScheme] of [
 test('a button and Escape lead back to the stage, and the keyboard keeps its place', async () => {
   const lab = await fresh(on, { hash: '#/free?step=40', viewport: LAPTOP });
   const usual = await controls(lab);
+  const before = await picture(lab);
 
   for (const [tool, wayBack] of [
     ['Logs', 'Back to the stage'],
@@ -81,6 +82,7 @@ test('a button and Escape lead back to the stage, and the keyboard keeps its pla
       await lab.tools();
       await lab.page.locator('.tools').getByRole('button', { name: tool, exact: true }).press('Enter');
       await lab.page.locator('.tools-button:focus').waitFor();
+      assert.deepEqual(await picture(lab), before);
 
       await lab.button(wayBack).press(key);
       await lab.page.locator('.tools-button:focus').waitFor();
