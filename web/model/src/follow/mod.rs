@@ -3,16 +3,20 @@
 
 pub mod decision;
 pub mod harm;
+mod label;
 pub mod message;
 pub mod reaction;
 pub mod rules;
+mod thread;
 pub mod wording;
+
+pub use thread::Thread;
 
 use crate::history::timeline::Timeline;
 use reaction::Reaction;
 use rules::Topic;
 use zebu_core::collections::BTreeSet;
-use zebu_core::id::{ServerId, Zxid};
+use zebu_core::id::ServerId;
 use zebu_core::sim::spec::Protocol;
 use zebu_core::typed::view::{Place, WorldView};
 
@@ -21,15 +25,6 @@ const MAX_TRAIL: usize = 14;
 
 /// How many moves a trail reaches back.
 const TRAIL_MOVES: u64 = 150;
-
-/// Something on the stage that can be followed through its consequences.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Thread {
-    Message(u64),
-    Entry(Zxid),
-    /// The current vote of this server.
-    Vote(ServerId),
-}
 
 /// A reaction with those that have led to it.
 #[derive(Clone, Debug, PartialEq)]

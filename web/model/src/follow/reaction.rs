@@ -125,6 +125,17 @@ pub(super) struct Facts<'a> {
 impl Reaction {
     /// What the event at this moment has done; `None` if it doesn't matter.
     pub fn at(timeline: &Timeline, moment: u64) -> Option<Reaction> {
+        let reaction = Reaction::even_if_routine(timeline, moment)?;
+        let history = timeline.history();
+        let recent = history.flow().upto(moment).iter().rev().take(LOOK_BACK);
+
+        let band = if let Place::Server(server) = reaction.place { history.band_at(server, moment) } else { None };
+        let since = band.map_or(0, |band| band.from);
+        (!reaction.is_routine(has_load(timeline.world()), recent, since)).then_some(reaction)
+    }
+
+    /// Like [`Reaction::at`], for somebody who has asked for just this.
+    pub fn even_if_routine(timeline: &Timeline, moment: u64) -> Option<Reaction> {
         let history = timeline.history();
         let messages = history.flow().upto(moment);
         let recent = || messages.iter().rev().take(LOOK_BACK);
@@ -154,9 +165,7 @@ impl Reaction {
 
         let cause = arrived.cloned().map_or(if has_synced { Cause::Disk } else { Cause::Other }, Cause::Message);
         let sequel = facts.end_of_election().filter(|sequel| *sequel != change);
-        let reaction = Reaction { moment, place, cause, change, sequel };
-        let since = band.map_or(0, |band| band.from);
-        (!reaction.is_routine(has_load(timeline.world()), recent(), since)).then_some(reaction)
+        Some(Reaction { moment, place, cause, change, sequel })
     }
 
     /// Sessions, the steady load of a deployment, and votes that the server has heard since the moment `since`.

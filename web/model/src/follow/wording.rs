@@ -8,9 +8,10 @@ use crate::history::messages::SentMessage;
 use crate::texts::messages;
 use crate::texts::{Caption, Key, Texts, capital, captions};
 use std::fmt::Display;
+use std::sync::Arc;
 use zebu_core::id::Zxid;
 use zebu_core::protocol_event::{SyncKind, VoteCriterion};
-use zebu_core::typed::message::{Message, MessageKind, Operation, Subject};
+use zebu_core::typed::message::{Message, MessageKind, Operation, Subject, Transaction};
 use zebu_core::typed::view::{Place, WorldView};
 use zebu_core::wire::notification::Vote;
 
@@ -61,28 +62,36 @@ impl Wording<'_> {
         self.view.servers.first().map_or(1, |server| server.quorum)
     }
 
-    fn is_zookeeper(self) -> bool {
+    pub(super) fn is_zookeeper(self) -> bool {
         self.view.servers.iter().all(|server| server.protocol.is_none())
     }
 
     /// What a transaction does, such as `/x=2`.
     pub fn write(self, zxid: Zxid) -> String {
-        let mut cells = self.view.servers.iter().flat_map(|server| server.log.iter().rev());
-        match cells.find(|cell| cell.zxid == zxid) {
-            Some(cell) if cell.transaction.path().is_some() => messages::transaction(self.texts, &cell.transaction),
-            Some(cell) if cell.transaction.is_refusal() => self.texts.t(Key::LogsRefusal),
-            Some(_) | None => zxid.to_string(),
+        self.transaction(zxid).map_or_else(|| zxid.to_string(), |transaction| self.entry(&transaction))
+    }
+
+    pub(super) fn entry(self, transaction: &Transaction) -> String {
+        if transaction.is_refusal() {
+            self.texts.t(Key::LogsRefusal)
+        } else {
+            messages::transaction(self.texts, transaction)
         }
     }
 
+    fn transaction(self, zxid: Zxid) -> Option<Arc<Transaction>> {
+        let mut cells = self.view.servers.iter().flat_map(|server| server.log.iter().rev());
+        cells.find(|cell| cell.zxid == zxid).map(|cell| cell.transaction.clone())
+    }
+
     /// A request as it was typed: `set /x 2`. The other protocols have only one kind.
-    fn request(self, message: &Message) -> String {
+    pub(super) fn request(self, message: &Message) -> String {
         let operation = if let MessageKind::Operation(operation) = message.kind { operation } else { Operation::Set };
         format!("{} {}", operation.name(), messages::subject(self.texts, &message.subject).replacen('=', " ", 1))
     }
 
     /// The epoch or the zxid in a message, without a word.
-    fn number(self, message: &Message) -> String {
+    pub(super) fn number(self, message: &Message) -> String {
         match &message.subject {
             Subject::Epoch(epoch) => epoch.to_string(),
             other => messages::subject(self.texts, other),
@@ -93,11 +102,12 @@ impl Wording<'_> {
         let message = &sent.message;
         let (key, what) = match sent.meaning() {
             Meaning::Write | Meaning::Read => (Key::FollowCauseRequest, self.request(message)),
+            _ if message.kind == MessageKind::WatchEvent => (Key::FollowCauseWatch, String::new()),
             _ if matches!(sent.to, Place::Client(_)) => (Key::FollowCauseResponse, String::new()),
-            _ if !self.is_zookeeper() => (Key::FollowCauseOther, message.kind.to_string()),
+            _ if !self.is_zookeeper() => (Key::FollowCauseOther, self.label(message)),
             Meaning::Request => (Key::FollowCauseForwarded, String::new()),
             Meaning::Proposal(zxid) if matches!(change, Consequence::GetsMissingWrite(_)) => {
-                (Key::FollowCauseMissing, zxid.to_string())
+                (Key::FollowCauseMissing, self.write(zxid))
             }
             Meaning::Proposal(zxid) => (Key::FollowCauseProposal, self.write(zxid)),
             Meaning::Ack(zxid) => (Key::FollowCauseAck, self.write(zxid)),
@@ -106,11 +116,11 @@ impl Wording<'_> {
             Meaning::FollowerInfo => (Key::FollowCauseLastPromise, self.number(message)),
             Meaning::LeaderInfo => (Key::FollowCauseEpoch, self.number(message)),
             Meaning::AckEpoch => (Key::FollowCausePromise, self.number(message)),
-            Meaning::Sync(_) => (Key::FollowCauseSync, message.kind.to_string()),
+            Meaning::Sync(_) => (Key::FollowCauseSync, self.label(message)),
             Meaning::NewLeader => (Key::FollowCauseComplete, String::new()),
             Meaning::AckHistory => (Key::FollowCauseStored, String::new()),
             Meaning::UpToDate => (Key::FollowCauseServe, String::new()),
-            Meaning::Response | Meaning::Other => (Key::FollowCauseOther, message.kind.to_string()),
+            Meaning::Response | Meaning::Other => (Key::FollowCauseOther, self.label(message)),
         };
         self.texts.fill(key, &[("from", &name(sent.from)), ("to", &name(sent.to)), ("what", &what)])
     }
@@ -203,28 +213,6 @@ impl Wording<'_> {
             VoteCriterion::ServerId => (Key::FollowBetterNumber, &winner.leader, &loser.leader),
         };
         self.texts.fill(key, &[("x", x), ("y", y)])
-    }
-
-    /// The text on a message.
-    pub fn label(self, message: &Message) -> String {
-        let (key, what) = match Meaning::of(message) {
-            Meaning::Response => (Key::FollowLabelResponse, String::new()),
-            Meaning::Write | Meaning::Read => return self.request(message),
-            _ if !self.is_zookeeper() => return messages::message(self.texts, message),
-            Meaning::Request => (Key::FollowLabelForwarded, messages::subject(self.texts, &message.subject)),
-            Meaning::Proposal(zxid) => (Key::FollowLabelProposal, self.write(zxid)),
-            Meaning::Ack(zxid) => (Key::FollowLabelAck, self.write(zxid)),
-            Meaning::Commit(zxid) => (Key::FollowLabelCommit, self.write(zxid)),
-            Meaning::Vote(candidate) => (Key::FollowLabelVote, candidate.to_string()),
-            Meaning::FollowerInfo => (Key::FollowLabelLastPromise, self.number(message)),
-            Meaning::LeaderInfo => (Key::FollowLabelEpoch, self.number(message)),
-            Meaning::AckEpoch => (Key::FollowLabelPromise, self.number(message)),
-            Meaning::NewLeader => (Key::FollowLabelComplete, String::new()),
-            Meaning::AckHistory => (Key::FollowLabelStored, String::new()),
-            Meaning::UpToDate => (Key::FollowLabelServe, String::new()),
-            Meaning::Sync(_) | Meaning::Other => return message.kind.to_string(),
-        };
-        self.texts.fill(key, &[("what", &what)])
     }
 
     /// The question to the student. It has all facts, for those who don't see the picture.

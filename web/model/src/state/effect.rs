@@ -8,6 +8,8 @@ use crate::state::notice::Notice;
 pub(super) enum Effect {
     Play,
     Pause,
+    /// Back to the ordinary stage.
+    EndFollowing,
     /// Stops playback and the run to a goal.
     Stop,
     /// Jumps to a moment.

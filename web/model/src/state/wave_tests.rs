@@ -1,8 +1,10 @@
 //! Step goes from wave to wave.
 
 use crate::action::{Action, TimeAction};
+use crate::follow::wording::Wording;
 use crate::state::State;
 use crate::texts::Lang;
+use crate::texts::protocols::PROTOCOLS;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::typed::message::MessageKind;
@@ -180,4 +182,27 @@ fn a_write_plays_for_about_ten_seconds_and_a_failover_for_about_thirty() {
     stop_leader(&mut state);
     let failover = seconds_until(&mut state, |state| state.playback.leader().is_some());
     assert!((7.0..13.0).contains(&write) && (20.0..35.0).contains(&failover), "{write} {failover}");
+}
+
+#[test]
+fn the_messages_of_every_protocol_have_short_labels_without_the_names_of_packets() {
+    for (protocol, _) in PROTOCOLS {
+        let mut state = State::at(&format!("#/?servers=3&protocol={protocol}&paused"));
+        for event in 0..240 {
+            match event {
+                100 => ask(&mut state, "set /x 1"),
+                170 => state.act(Action::Command(Command::Kill { server: ServerId(3) })),
+                _ => state.act(Action::Step),
+            }
+
+            for flight in &state.view().flights {
+                let label = Wording { texts: &state.texts, view: state.view() }.label(&flight.message);
+                let capitals = label.matches(char::is_uppercase).count();
+                assert!(
+                    (2..=20).contains(&label.len()) && capitals <= 1 && !label.contains(['{', ':']),
+                    "{protocol}: {label}"
+                );
+            }
+        }
+    }
 }

@@ -97,6 +97,7 @@ impl State {
             attempt.note_move(self.playback.timeline.moment());
         }
 
+        self.following.forget_thread();
         self.playback.note_intervention(records);
         if !self.playback.player.is_playing() {
             self.refresh();

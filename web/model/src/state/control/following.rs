@@ -1,7 +1,8 @@
 //! Chooses the view, and passes actions to the part that follows messages.
 
 use crate::action::view_options::ViewAction;
-use crate::action::{Action, View};
+use crate::action::{Action, Target, View};
+use crate::follow::Thread;
 use crate::state::State;
 use crate::state::effect::Effect;
 use crate::state::following::Following;
@@ -48,11 +49,43 @@ impl State {
         }
     }
 
+    pub(super) fn follow_thread(&mut self, thread: Thread) {
+        if self.timeline().driver().referee().is_some() {
+            return self.show_in_puzzle(thread);
+        }
+
+        let moments = thread.moments(self.timeline());
+        let Some(&first) = moments.first() else { return self.notify(Notice::new(Key::FollowNoThread)) };
+        self.leave_welcome();
+        self.stand_still();
+
+        if self.mode.can_follow(&self.playback) {
+            self.choose_view(ViewAction::Following(true));
+            self.move_following(|following, playback, viewpoint| {
+                Some(following.begin_thread(playback, viewpoint, moments))
+            });
+        } else {
+            // Real servers report too little for reactions, but their waves can be played from there.
+            self.seek(first.saturating_sub(1));
+            self.next_wave();
+        }
+    }
+
+    /// In a puzzle, time is the student's to move.
+    fn show_in_puzzle(&mut self, thread: Thread) {
+        match thread {
+            Thread::Message(id) => self.set_menu(Some(Target::Message(id))),
+            Thread::Entry(_) => self.show_view(View::Logs),
+            Thread::Vote(_) if View::Votes.suits(self.spec().protocol) => self.show_view(View::Votes),
+            Thread::Vote(server) => self.set_menu(Some(Target::Server(server))),
+        }
+    }
+
     /// Takes the actions that have another meaning in this view. Returns whether it has.
     pub(super) fn reduce_following(&mut self, action: &Action) -> bool {
-        let is_free = self.scenario().is_none();
+        let is_free = self.scenario().is_none() || self.following.has_thread();
         match action {
-            Action::NextMessage | Action::Follow(_) if self.mode.can_follow(&self.playback) => {
+            Action::NextMessage if self.mode.can_follow(&self.playback) => {
                 self.choose_view(ViewAction::Following(true));
                 self.pause();
                 self.next_reaction();

@@ -1,5 +1,6 @@
 //! Moves the run, and keeps all parts at its moment.
 
+use crate::action::view_options::ViewAction;
 use crate::history::relocation::relocated;
 use crate::history::run_until::{Goal, RunUntil};
 use crate::state::effect::Effect;
@@ -23,6 +24,7 @@ impl State {
             match effect {
                 Effect::Play => self.playback.play(),
                 Effect::Pause => self.pause(),
+                Effect::EndFollowing => self.choose_view(ViewAction::Following(false)),
                 Effect::Stop => self.stop_run(),
                 Effect::Seek(moment) => self.seek(moment),
                 Effect::Glide(moment) => {

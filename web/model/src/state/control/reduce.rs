@@ -62,12 +62,13 @@ impl State {
             Action::Pause => self.pause(),
             Action::Toggle if self.playback.player.is_playing() => self.pause(),
             Action::Toggle => self.playback.play(),
+            Action::Follow(thread) => self.follow_thread(thread),
             Action::NextWave => self.next_wave(),
             Action::PreviousWave => self.previous_wave(),
             Action::Step => self.step_forward(),
             Action::StepBack => self.pause_at(self.playback.timeline.moment().saturating_sub(1)),
             // Only following takes these.
-            Action::NextMessage | Action::Follow(_) | Action::Decide(_) => return false,
+            Action::NextMessage | Action::Decide(_) => return false,
             Action::Exercise(exercise) => {
                 self.begin_exercise(exercise);
                 self.lead_in();

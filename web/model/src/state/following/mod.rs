@@ -1,8 +1,11 @@
-//! The view "One message". While a message travels, and while the student decides, the run stands just before the
+//! Shows one message at a time. While a message travels, and while the student decides, the run stands just before the
 //! event. So nothing on the page gives the result away.
 
 #[cfg(test)]
 mod tests;
+mod thread;
+#[cfg(test)]
+mod thread_tests;
 pub mod viewpoint;
 pub mod your_turn;
 
@@ -21,6 +24,7 @@ use crate::state::notice::Notice;
 use crate::state::playback::Playback;
 use crate::state::reading::Reading;
 use crate::texts::{Caption, Key};
+use thread::OpenThread;
 use viewpoint::Viewpoint;
 use zebu_core::collections::BTreeMap;
 use zebu_core::typed::view::Place;
@@ -46,6 +50,8 @@ pub struct Following {
     /// The reaction at this moment has ended a passage, so playback stops when it has been read.
     pauses_at: Option<u64>,
     score: Score,
+    /// Without one, all messages are followed in the order of time.
+    thread: Option<OpenThread>,
 }
 
 /// Branch, moment and number of commands.
@@ -153,6 +159,7 @@ impl Following {
             Some(Presentation::Asking) => self.react(playback, None),
             Some(Presentation::Done) | None => match self.show_more_harm(&mut playback.timeline) {
                 Some(effects) => effects,
+                None if self.has_thread() => self.next_of_thread(playback, viewpoint),
                 None => self.look_for_reaction(playback, viewpoint),
             },
         }
@@ -220,6 +227,10 @@ impl Following {
     ) -> Option<Vec<Effect>> {
         if let Some(effects) = self.return_to_decision(&mut playback.timeline) {
             return Some(effects);
+        }
+
+        if self.has_thread() {
+            return Some(self.previous_of_thread(playback, viewpoint));
         }
 
         let shows_note = self.reading(viewpoint.mode, playback).is_some_and(|reading| reading.passage().seen.is_some());
@@ -307,11 +318,16 @@ impl Following {
 
     /// After any other move of the run, shows the reaction that has just happened.
     pub(super) fn refresh(&mut self, playback: &Playback, viewpoint: Viewpoint<'_>) {
+        if !viewpoint.options.follows {
+            self.thread = None;
+        }
+
         let position = viewpoint.is_following().then(|| position_in(&playback.timeline));
         if self.position == position {
             return;
         }
 
+        self.thread.take_if(|thread| !thread.holds_in(&playback.timeline));
         let reaction = if viewpoint.is_following() { last_reaction(playback, viewpoint) } else { None };
         self.shown = reaction.map(|reaction| Shown::new(viewpoint.followed(playback, reaction), Presentation::Done));
         self.position = position;

@@ -14,7 +14,7 @@ use zebu_core::typed::view::Place;
 #[derive(Clone, Copy)]
 pub struct Viewpoint<'a> {
     pub(super) mode: &'a Mode,
-    options: &'a ViewOptions,
+    pub(super) options: &'a ViewOptions,
     texts: &'a Texts,
 }
 
