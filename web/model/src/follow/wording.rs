@@ -48,7 +48,7 @@ impl Wording<'_> {
             (Cause::Other, _) => t.fill(Key::FollowCauseTime, &[("s", &name(reaction.place))]),
         };
 
-        let change = own.map_or_else(|| self.change(&reaction.change, reaction.place), |own| own.text);
+        let change = own.map_or_else(|| self.change(reaction), |own| own.text);
         let adopts = matches!(reaction.change, Consequence::AdoptsVote { .. });
         let sequel = if adopts { reaction.sequel.as_ref() } else { None };
         let sequel = sequel.map(|sequel| match sequel {
@@ -125,10 +125,17 @@ impl Wording<'_> {
         self.texts.fill(key, &[("from", &name(sent.from)), ("to", &name(sent.to)), ("what", &what)])
     }
 
-    fn change(self, change: &Consequence, place: Place) -> String {
+    fn change(self, reaction: &Reaction) -> String {
         let t = self.texts;
+        let place = reaction.place;
+        let is_refusal =
+            reaction.zxid().and_then(|zxid| self.transaction(zxid)).is_some_and(|entry| entry.is_refusal());
+
         let say = |key, values: &[(&str, &dyn Display)]| t.fill(key, &[values, &[("s", &name(place))]].concat());
-        match *change {
+        match reaction.change {
+            Consequence::Proposes(_) if is_refusal => say(Key::FollowProposesRefusal, &[]),
+            Consequence::Applies(_) if is_refusal => say(Key::WaveRefusal, &[]),
+
             Consequence::Forwards => say(Key::FollowForwards, &[]),
             Consequence::Proposes(_) => say(Key::FollowProposes, &[]),
             Consequence::Logs { is_acknowledged: false, .. } => say(Key::FollowLogs, &[]),
@@ -137,6 +144,7 @@ impl Wording<'_> {
             Consequence::CountsAck { by, have, need, commits, .. } => {
                 let key = match commits {
                     true if have < need => Key::FollowCommitsEarly,
+                    true if is_refusal => Key::FollowCommitsRefusal,
                     true => Key::FollowCommits,
                     false if have >= need => Key::FollowHoldsBack,
                     false if Place::Server(by) == place => Key::FollowCountsItself,

@@ -127,3 +127,15 @@ fn the_first_screen_hands_over_to_free_mode_and_a_puzzle_keeps_its_time() {
 fn what_has_no_consequences_gets_a_notice() {
     assert_eq!(follow(&mut settled("servers=3"), Thread::Message(u64::MAX)), [""; 0]);
 }
+
+#[test]
+fn a_refused_write_is_never_said_to_count_or_to_be_applied() {
+    let mut state = with_client("servers=3");
+    ask(&mut state, "set /missing 1");
+
+    let request = last_message(&state);
+    let story = follow(&mut state, request);
+    let counts = ["the write counts", "applies it", "refusal is final", "changes no znode", "has failed"]
+        .map(|words| count(&story, words));
+    assert_eq!(counts, [0, 0, 1, 2, 1]);
+}
