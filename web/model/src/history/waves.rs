@@ -27,6 +27,8 @@ pub struct Wave {
     pub at: Instant,
     pub kind: WaveKind,
     pub event: Rc<TraceEvent>,
+    /// An epoch has just been proposed, so all followers take the steps of the recovery together.
+    pub is_in_new_epoch: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -80,7 +82,9 @@ impl Wave {
     pub fn weight(&self) -> u8 {
         match (&self.kind, &*self.event) {
             (_, TraceEvent::Violation { .. } | TraceEvent::ProtocolViolation { .. }) => 7,
-            (WaveKind::Write(WriteStep::Commit, ..), _) => 5,
+            (_, TraceEvent::Answered { .. } | TraceEvent::WatchFired { .. }) => 5,
+            (WaveKind::Write(WriteStep::Commit, ..), _) => 4,
+            (WaveKind::Write(WriteStep::Proposal, ..), _) => 3,
             (WaveKind::Intervention, TraceEvent::Started { .. }) => 4,
             (_, event) => match importance(event) {
                 Importance::Quiet | Importance::Small => 1,
@@ -103,7 +107,9 @@ impl Waves {
         for record in records.iter().filter(|record| !has_load || !is_routine(&record.event)) {
             if let Some(kind) = self.begun_by(record, records) {
                 let event = deciding_ack(&kind, records).unwrap_or(&record.event);
-                self.0.push(Wave { moment, at: record.at, kind, event: Rc::new(event.clone()) });
+                let is_in_new_epoch =
+                    self.open_at(record.at).any(|wave| wave.kind == WaveKind::Failover(FailoverStep::NewEpoch));
+                self.0.push(Wave { moment, at: record.at, kind, event: Rc::new(event.clone()), is_in_new_epoch });
             }
         }
         order::sort_by_key(&mut self.0[known..], Wave::weight);

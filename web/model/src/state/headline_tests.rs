@@ -19,7 +19,7 @@ struct Claim<'a> {
 type Condition = fn(&Claim<'_>) -> bool;
 
 /// What has to hold while a headline has these words.
-const CONDITIONS: [(&str, Condition); 19] = [
+const CONDITIONS: [(&str, Condition); 22] = [
     ("The leader proposes", |claim| claim.acks().is_some_and(|acks| acks <= 1)),
     ("Followers store", |claim| claim.copies(|cell| cell.synced) > 0 && claim.copies(|cell| cell.committed) == 0),
     ("is committed", |claim| {
@@ -29,16 +29,19 @@ const CONDITIONS: [(&str, Condition); 19] = [
     ("is down", |claim| claim.server().state == DisplayState::Down),
     (" starts.", |claim| claim.server().state != DisplayState::Down),
     ("gives up its role", |claim| !claim.server().serving),
-    ("first votes for itself", |claim| claim.has_unsettled_server()),
+    ("vote for themselves", |claim| claim.has_unsettled_server()),
     ("hears a better vote", |claim| claim.has_unsettled_server()),
     ("has counted a majority", |claim| claim.server().vote.is_some_and(|vote| vote.leader.0 == claim.number(1))),
     ("wins the election", |claim| claim.server().state == DisplayState::Leading && !claim.server().serving),
     ("proposes epoch", |claim| claim.server().state == DisplayState::Leading && !claim.server().serving),
-    ("promises its epoch", |claim| claim.has_unsettled_server()),
+    ("promises the leader's", |claim| claim.server().leader.is_some() && !claim.server().serving),
+    ("promise the new epoch", |claim| claim.has_unsettled_server()),
     ("compares logs", |claim| claim.has_unsettled_server()),
-    ("has the leader's log", |claim| claim.has_unsettled_server()),
+    ("its log lacks", |claim| !claim.server().serving),
+    ("the leader's log", |claim| claim.has_unsettled_server()),
     ("accepts writes", |claim| claim.server().serving && claim.server().epoch.0 == claim.number(1)),
-    ("serves clients", |claim| claim.view.servers.iter().any(|server| server.serving)),
+    ("serves clients", |claim| claim.server().serving),
+    ("begin to serve", |claim| claim.view.servers.iter().any(|server| server.serving)),
     ("elect a new leader", |claim| claim.view.servers.iter().all(|server| server.state != DisplayState::Leading)),
     ("is elected", |claim| claim.server().state == DisplayState::Leading && !claim.server().serving),
 ];

@@ -37,8 +37,10 @@ struct Watched {
 fn watch(state: &mut State, longest: f64) -> Watched {
     let (mut watched, mut text, mut since) = (Watched::default(), shown(state), 0.0);
     while state.player().is_playing() && watched.seconds < longest {
-        watched.most_important =
-            watched.most_important.max(state.narrator().wave().map(|wave| importance(&wave.event)));
+        // A wave that begins with a message is a step too.
+        watched.most_important = watched
+            .most_important
+            .max(state.narrator().wave().map(|wave| importance(&wave.event).max(Importance::Step)));
         state.reduce(Action::Frame(FRAME, 600));
         if state.mode.welcome().is_some() {
             state.look();

@@ -146,6 +146,9 @@ fn success(t: &Texts, client: ClientId, request: &ClientRequest, response: &Clie
         ClientResponse::Success(Response::Empty | Response::Path(_)) => (Key::EventWritten, String::new()),
         ClientResponse::Success(Response::Multi(_)) => (Key::EventWritten, answer),
         ClientResponse::Success(Response::Data(..)) if request.is(Operation::Get) => (Key::EventRead, answer),
+        ClientResponse::Committed(_) => (Key::EventWritten, String::new()),
+        ClientResponse::Aborted(_) => (Key::EventAborted, String::new()),
+        ClientResponse::Chosen(value) => return (t.fill(Key::EventChosen, &[("c", &client), ("value", value)]), line),
         _ => (Key::EventAnswered, line.clone()),
     };
 

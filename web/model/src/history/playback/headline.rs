@@ -6,6 +6,7 @@ use crate::texts::{Caption, Key, Texts, captions, messages, seat};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::typed::message::Transaction;
 use zebu_core::typed::trace::TraceEvent;
+use zebu_core::typed::view::Place;
 
 /// What the waves are about that pass too quickly for sentences of their own.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -51,7 +52,7 @@ pub fn caption(t: &Texts, wave: &Wave, need: usize) -> Caption {
     match &wave.kind {
         _ if t.is_about_seat => of_event,
         WaveKind::Write(step, _, transaction) => of_write(t, *step, transaction, &wave.event),
-        WaveKind::Failover(step) => of_failover(t, *step, &wave.event, of_event),
+        WaveKind::Failover(step) => of_failover(t, *step, wave, of_event),
         WaveKind::Intervention | WaveKind::Other => of_event,
     }
 }
@@ -72,21 +73,26 @@ fn of_write(t: &Texts, step: WriteStep, transaction: &Transaction, event: &Trace
     Caption { text: t.fill(text, &[("write", &write)]), why: t.t(why) }
 }
 
-fn of_failover(t: &Texts, step: FailoverStep, event: &TraceEvent, of_event: Caption) -> Caption {
+fn of_failover(t: &Texts, step: FailoverStep, wave: &Wave, of_event: Caption) -> Caption {
+    let all_or_one = |all, one| if wave.is_in_new_epoch { all } else { one };
     let (text, why) = match step {
         FailoverStep::FirstVotes => (Key::WaveFirstVotes, of_event.text),
         FailoverStep::BetterVotes => (Key::WaveBetterVotes, t.t(Key::RulesElection2)),
         FailoverStep::Majority => (Key::WaveMajority, t.t(Key::RulesElection3)),
-        FailoverStep::Promises => (Key::WavePromises, t.t(Key::EventEpochAcceptedWhy)),
-        FailoverStep::Sync(Repair::Append) => (Key::WaveAppend, of_event.why),
+        FailoverStep::Promises => {
+            (all_or_one(Key::WavePromises, Key::WavePromisesOne), t.t(Key::EventEpochAcceptedWhy))
+        }
+        FailoverStep::Sync(Repair::Append) => (all_or_one(Key::WaveAppend, Key::WaveAppendOne), of_event.why),
         FailoverStep::Sync(Repair::Truncate) => (Key::WaveTruncate, of_event.why),
         FailoverStep::Sync(Repair::Replace) => (Key::WaveReplace, of_event.why),
-        FailoverStep::Stored => (Key::WaveStored, t.t(Key::RulesRecovery4)),
-        FailoverStep::Serving => (Key::WaveServing, String::new()),
+        FailoverStep::Stored => (all_or_one(Key::WaveStored, Key::WaveStoredOne), t.t(Key::RulesRecovery4)),
+        FailoverStep::Serving => (all_or_one(Key::WaveServing, Key::WaveServingOne), String::new()),
         FailoverStep::Elected | FailoverStep::NewEpoch | FailoverStep::Established => return of_event,
     };
 
-    let text = match event {
+    let text = match &*wave.event {
+        TraceEvent::Sent { from: Place::Server(server), .. }
+        | TraceEvent::Delivered { to: Place::Server(server), .. } => t.fill(text, &[("s", server)]),
         TraceEvent::Note { server, what: ProtocolEvent::QuorumOfVotes { vote, .. } } => {
             t.fill(text, &[("s", server), ("leader", &vote.leader)])
         }
