@@ -9,10 +9,8 @@ use zebu_core::sim::command::ClientId;
 pub(super) const UPRIGHT: (f64, f64) = (6.6, 5.4);
 const LEVEL: (f64, f64) = (9.2, 3.2);
 const BARE: (f64, f64) = (2.3, 2.3);
-/// The room for the words at each end of an island's title.
-const TITLE_WIDTH: f64 = 14.0;
 /// The distance from its server at which a message between them can be seen moving.
-const TETHER: f64 = 5.0;
+const TETHER: f64 = 6.0;
 /// With more clients than this, only two have words.
 const FEW_CLIENTS: usize = 6;
 /// What a place costs, compared with a type size of distance: on a link, and behind another server.
@@ -38,7 +36,7 @@ impl Layout {
         for (index, seat) in seats.iter().enumerate() {
             let may_speak = seats.len() <= FEW_CLIENTS || index < 2;
             let with_words = if may_speak { self.best_place(*seat, &[UPRIGHT, LEVEL], &taken) } else { None };
-            let with_words = with_words.filter(|(cost, _)| index < 2 || *cost < BEHIND);
+            let with_words = with_words.filter(|(cost, _)| index < 2 || *cost < ON_LINK);
             well_placed += usize::from(with_words.is_some_and(|(cost, _)| cost < ON_LINK));
 
             if let Some((_, place)) = with_words.or_else(|| self.best_place(*seat, &[BARE], &taken)) {
@@ -59,13 +57,6 @@ impl Layout {
             });
         }
         self.sites.areas.iter().for_each(|site| taken.area(*site));
-
-        for IslandPlace { area, body, .. } in &self.islands {
-            let title = Area { bottom: body.top, ..*area };
-            let width = (TITLE_WIDTH * self.type_size).min(area.width());
-            taken.area(Area { right: title.left + width, ..title });
-            taken.area(Area { left: title.right - width, ..title });
-        }
         taken
     }
 
@@ -81,7 +72,7 @@ impl Layout {
             for area in positions(island.body, shape.0 * size, shape.1 * size, size * 0.9) {
                 let place = self.client_in(id, area, *shape, home.middle());
                 let distance = (place.at.distance(home.nearest(place.at)) / size - TETHER).abs();
-                let cost = distance + (place.at.y - home.middle().y).abs() / size * 0.4;
+                let cost = distance + (place.at.y - home.middle().y).abs() / size * 0.3;
                 if best.is_some_and(|(best, _)| best <= cost) || !taken.is_free(&area) {
                     continue;
                 }

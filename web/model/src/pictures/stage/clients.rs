@@ -22,15 +22,20 @@ use zebu_core::typed::view::{ClientView, Place, TranscriptEntry};
 /// The most clients that are drawn. The others are counted.
 const MAX_COUNT: usize = 12;
 
+/// A client that has ended would only distract from a followed message.
+fn shown<'a>(scene: &Scene<'a>) -> impl Iterator<Item = &'a ClientView> {
+    scene.view.clients.iter().filter(|client| !client.ended || !scene.options.follows)
+}
+
 /// The clients to draw, the most important first. If nobody could write, there is a seat for a new client.
 pub(super) fn seats(scene: &Scene<'_>, offers_client: bool) -> Vec<Seat> {
-    let mut clients: Vec<&ClientView> = scene.view.clients.iter().collect();
+    let mut clients: Vec<&ClientView> = shown(scene).collect();
     if clients.len() > 4 {
         order::sort_by_key(&mut clients, |client| (scene.highlight.fades_client(client.id), client.ended, client.id));
     }
     let mut seats: Vec<Seat> = clients.iter().take(MAX_COUNT).map(|client| (client.id, home(scene, client))).collect();
 
-    if offers_client && clients.iter().all(|client| client.ended) {
+    if offers_client && !scene.options.follows && clients.iter().all(|client| client.ended) {
         let free = (0..).map(ClientId).find(|id| clients.iter().all(|client| client.id != *id));
         seats.extend(free.map(|id| (id, None)));
     }
@@ -41,7 +46,7 @@ impl Canvas<'_> {
     /// The lines to their servers, and the clients.
     pub(super) fn clients(&mut self) -> (Group, Group) {
         let (mut tethers, mut layer) = (Group::new("tethers", ""), Group::new("clients", ""));
-        let mut hidden = self.scene.view.clients.len();
+        let mut hidden = shown(self.scene).count();
         for place in &self.layout.clients {
             self.taken.area(Area::around(place.at, self.size * 2.1, self.size * 2.1));
             let Some(client) = self.scene.view.clients.iter().find(|client| client.id == place.id) else {

@@ -13,8 +13,8 @@ use zebu_core::typed::message::Transaction;
 use zebu_core::typed::view::protocol::{Fact, Role, Stage};
 use zebu_core::typed::view::{DisplayState, LogCell, ProtocolView, ServerView};
 
-/// The length of a path that every token has room for.
-const SHORT_PATH: usize = 2;
+/// The length of a write that every token has room for.
+const SHORT_WRITE: usize = 7;
 /// In type sizes.
 const LONGEST_TOKEN: f64 = 6.5;
 
@@ -143,13 +143,17 @@ impl Canvas<'_> {
         self.scene.mirror.is_none() && leaders.any(lacks_it)
     }
 
-    /// What a write says as a token, on its whole way. If the story has only one znode, a long path is left out.
+    /// What a write says as a token, on its whole way. If the story has only one znode, its value is enough.
     pub(super) fn content(&self, transaction: &Transaction) -> String {
-        let value = self.only_path.filter(|path| path.len() > SHORT_PATH).and_then(|path| transaction.value_of(path));
-        match value {
-            Some(value) => text::fit(value, 1.0, LONGEST_TOKEN),
-            None => text::fit(&self.transaction(transaction), 1.0, LONGEST_TOKEN),
-        }
+        let path = if self.subject.is_some() { self.only_path } else { transaction.path() };
+        let whole = self.transaction(transaction);
+        let words = match path.and_then(|path| transaction.value_of(path)) {
+            // A digit could be taken for a server.
+            Some(value) if matches!(value.as_bytes(), [b'0'..=b'9']) && whole.len() <= SHORT_WRITE => &whole,
+            Some(value) => value,
+            None => &whole,
+        };
+        text::fit(words, 1.0, LONGEST_TOKEN)
     }
 
     /// A transaction that some server has, or has just had.

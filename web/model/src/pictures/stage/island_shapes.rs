@@ -71,16 +71,26 @@ impl Canvas<'_> {
         epoch > Epoch(1) && self.scene.recent.iter().any(|entry| establishes(&entry.what))
     }
 
-    /// The number of running voters on the left, the epoch on the right.
+    /// The number of running voters and what it means on the left, the epoch on the right.
     pub(super) fn title(&mut self, group: &mut Group, island: &Island<'_>, place: &IslandPlace) {
         let (t, size) = (self.scene.texts, self.size);
-        let start = point(place.area.left + size * 0.8, place.area.top + size * (TITLE / 2.0 + 0.15));
-        let (running, all) = (island.running_voters().len(), island.voters.len());
-        let count = |key| t.fill(key, &[("n", &running), ("all", &all)]);
+        let start = point(place.area.left + size * 0.7, place.area.top + size * (TITLE / 2.0 + 0.15));
+        let all = island.voters.len();
+        let count = |key| t.fill(key, &[("n", &island.running_voters().len()), ("all", &all)]);
         let short = count(Key::IslandCount);
+        let long = count(if all < self.scene.view.servers.len() { Key::IslandVoters } else { Key::IslandServers });
 
-        let mut room = place.area.width() - size * 1.4;
-        if let Some((name, state)) = self.epoch_name(island, room - text::width(&short, size) - size * 1.4) {
+        let (verdict, class) = self.verdict(island);
+        let with_verdict = |count: &String| match &verdict {
+            Some(verdict) => t.fill(Key::IslandTitle, &[("count", count), ("verdict", verdict)]),
+            None => count.clone(),
+        };
+        let has_two_lines = place.body.top - place.area.top > size * (TITLE + 1.0);
+        let titles = if has_two_lines { [long, short.clone()] } else { [&long, &short].map(with_verdict) };
+
+        let whole = place.area.width() - size * 1.2;
+        let mut room = whole;
+        if let Some((name, state)) = self.epoch_name(island, room - text::width(&titles[1], size) - size * 1.4) {
             let width = text::width(&name, size) + size;
             let area = Area::around(start.moved(room - width / 2.0, 0.0), width, size * 1.6);
             let key = format!("epoch-{name}-{}", self.layout.islands.len());
@@ -89,29 +99,36 @@ impl Canvas<'_> {
             room -= width + size * 0.3;
         }
 
-        let names_majority = !self.scene.is_asking && View::Majorities.suits(self.scene.world.spec().protocol);
+        // A server may stand in the middle of this row.
+        let first = text::first_fitting(&[&titles[0], &titles[1], &short], size, room.min(size * 14.0));
+        let second = if has_two_lines { verdict.map(|verdict| text::fit(&verdict, size, whole)) } else { None };
+        for (row, line) in [first].into_iter().chain(second).enumerate() {
+            let at = start.moved(0.0, row as f64 * size * 1.35);
+            group.text(class, at, size, Anchor::Start, &line);
+            self.taken.area(Area::new(at.x, at.y - size * 0.6, text::width(&line, size), size * 1.2));
+        }
+    }
+
+    /// Whether its voters are enough, if that is worth saying, and the style class of the title.
+    fn verdict(&self, island: &Island<'_>) -> (Option<String>, &'static str) {
+        let t = self.scene.texts;
+        let running = island.running_voters();
         let unknown = self.unknown_voters(island);
-        let may_have_quorum = self.rule.is_met(&[island.running_voters(), unknown.clone()].concat(), all / 2 + 1);
-        let is_minority = names_majority && !may_have_quorum;
+        let names_majority = !self.scene.is_asking && View::Majorities.suits(self.scene.world.spec().protocol);
+        if names_majority && !self.rule.is_met(&[&running[..], &unknown].concat(), island.voters.len() / 2 + 1) {
+            return (Some(t.t(Key::IslandMinority)), "island-count alarm-text");
+        }
+
         let has_healed = island.servers.len() == self.scene.view.servers.len()
             && self.scene.before.is_some_and(|before| islands::of(before).len() > 1);
-        let verdict = match is_minority {
-            true => t.t(Key::IslandMinority),
-            false if !unknown.is_empty() => t.fill(Key::IslandUnknown, &[("n", &unknown.len())]),
-            false if has_healed => t.t(Key::IslandHealed),
-            false if names_majority && running < all => t.t(Key::IslandMajority),
-            false => String::new(),
+        let verdict = if !unknown.is_empty() {
+            Some(t.fill(Key::IslandUnknown, &[("n", &unknown.len())]))
+        } else if has_healed {
+            Some(t.t(Key::IslandHealed))
+        } else {
+            (names_majority && running.len() < island.voters.len()).then(|| t.t(Key::IslandMajority))
         };
-        let long = count(if all < self.scene.view.servers.len() { Key::IslandVoters } else { Key::IslandServers });
-        let title = text::first_fitting(&[&(long + &verdict), &(short.clone() + &verdict), &short], size, room);
-        group.text(
-            if is_minority { "island-count alarm-text" } else { "island-count bold-text" },
-            start,
-            size,
-            Anchor::Start,
-            &title,
-        );
-        self.taken.area(Area::new(start.x, start.y - size * 0.6, text::width(&title, size), size * 1.2));
+        (verdict, "island-count bold-text")
     }
 
     fn epoch_name(&self, island: &Island<'_>, room: f64) -> Option<(String, EntryState)> {
@@ -131,7 +148,7 @@ impl Canvas<'_> {
             None if island.leader.is_some() => ([t.t(Key::IslandStarting), name], EntryState::Proposed),
             None if self.deployment.is_some() => ([t.t(Key::ChartLeaderless), name], EntryState::Proposed),
             None if epoch == Epoch(0) => ([t.t(Key::IslandNoLeader), name], EntryState::Proposed),
-            None if room < self.size * 18.5 => ([name.clone(), name], EntryState::Proposed),
+            None if room < self.size * 15.0 => ([name.clone(), name], EntryState::Proposed),
             None => ([with(Key::IslandLastEpoch), name], EntryState::Proposed),
         };
         Some((names.into_iter().find(|name| text::width(name, self.size) <= room)?, state))

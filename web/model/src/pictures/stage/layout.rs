@@ -20,6 +20,8 @@ use zebu_scenario_file::saved_run::Geometry;
 pub(super) const TITLE: f64 = 2.2;
 pub(super) const METER: f64 = 2.5;
 
+/// A narrower island has a title of two lines.
+const NARROW: f64 = 17.0;
 /// The distance between two islands.
 pub(super) const CHANNEL: f64 = 1.8;
 
@@ -40,7 +42,7 @@ impl Detail {
     fn diameter(self) -> f64 {
         match self {
             Detail::Number => 2.0,
-            Detail::Small => 2.5,
+            Detail::Small => 2.4,
             Detail::Large => 3.6,
         }
     }
@@ -222,7 +224,7 @@ impl Request {
             let room = grid.room(&sites, *site, members.len()).centres;
             for (id, at) in members.iter().zip(centres) {
                 let at = self.chosen_place(*id).map_or(at, |chosen| room.nearest(chosen));
-                layout.add_server(*id, at, at.y < room.middle().y - 1.0);
+                layout.add_server(*id, at, at.y < room.middle().y - grid.footprint.1 / 2.0);
             }
         }
 
@@ -267,7 +269,7 @@ impl Request {
 
     /// The user's own clients stand beside the sites, or below them.
     fn grid(&self, detail: Detail, lines: usize, size: f64, columns: usize) -> Grid {
-        let mut area = Area { top: self.area.top + TITLE * size, ..self.area };
+        let mut area = Area { top: self.area.top + METER * size, ..self.area };
         match self.seats.len() {
             0 => {}
             _ if area.width() < area.height() * 1.2 => area.bottom -= UPRIGHT.1 * size,
@@ -337,7 +339,9 @@ impl Request {
                 let area = Area { left, top, right, bottom };
                 let has_meter = self.has_meters && area.height() >= size * 10.5;
                 let bottom = bottom - size * if has_meter { METER } else { 0.2 };
-                let body = Area { top: top + TITLE * size, bottom, ..area.grown(-size * 0.3) };
+                let is_narrow = area.width() < size * NARROW && area.height() >= size * 14.0;
+                let title = if is_narrow { TITLE + ROW } else { TITLE };
+                let body = Area { top: top + title * size, bottom, ..area.grown(-size * 0.3) };
                 places.push(IslandPlace { members: members.clone(), area, body, has_meter });
             }
         }
@@ -352,10 +356,22 @@ impl Request {
             if room.middle().x <= self.area.middle().x + 1.0 { room.left += margin } else { room.right -= margin }
         }
 
+        // A single server at the top has room between the two ends of the title.
+        let count = island.members.len();
+        if self.geometry == Geometry::Ring
+            && [3, 5].contains(&count)
+            && !choice.has_margins
+            && room.width() >= size * 37.0
+        {
+            room.top = island.area.top + size * 0.5;
+        }
+
         // A note may follow the words of a server. Few servers stay together on a large island.
         let notes = size * if choice.detail == Detail::Large { 1.8 } else { 0.4 };
         let height = room.height() - footprint.1 - notes;
-        let widest = (height * 1.2).max(footprint.0 * (island.members.len() as f64 * 0.47).max(2.1));
+        let beside_clients = room.width() - footprint.0 - UPRIGHT.0 * size * 2.0;
+        let round = (height * 1.1).max(footprint.0 * (count as f64 * 0.47).max(2.3));
+        let widest = round.max(beside_clients.min(size * (16.0 + count as f64 * 3.0)));
         Area::around(room.middle(), (room.width() - footprint.0).min(widest), height)
     }
 
@@ -371,7 +387,9 @@ impl Request {
             Geometry::Centres => room.datacentres(count),
         };
         let is_tight = room.gap(&wanted) < choice.detail.gap() * choice.type_size;
-        let allows_grid = choice.detail == Detail::Number || choice.detail == Detail::Small && self.islands.len() > 1;
+        let keeps_roles = count <= 6 && choice.lines == 1 && choice.type_size == self.types.0;
+        let allows_grid = choice.detail == Detail::Number
+            || choice.detail == Detail::Small && (self.islands.len() > 1 || keeps_roles);
         if is_tight && allows_grid { room.grid(count) } else { wanted }
     }
 

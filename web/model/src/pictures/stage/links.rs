@@ -37,7 +37,9 @@ impl Canvas<'_> {
             let Some((from, to)) = self.layout.ends(Place::Server(ends.0), Place::Server(ends.1)) else { continue };
             let link = Link { ends, from, to, cuts: usize::from(forth) + usize::from(back) };
 
-            let faults = self.faults_of(&link);
+            // Such a lesson delays links only to put its messages in order.
+            let hides_delay = self.scene.options.follows && self.marks.is_scripted && link.cuts == 0;
+            let faults = if hides_delay { Vec::new() } else { self.faults_of(&link) };
             let is_told = !faults.is_empty() && link.cuts != 1 && self.is_told_by_sites(a, b);
             if link.cuts == 2 && (is_told || self.is_alone(a) || self.is_alone(b)) {
                 continue;

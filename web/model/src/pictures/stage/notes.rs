@@ -166,6 +166,10 @@ impl Canvas<'_> {
             return Some(self.stage_of(protocol).0);
         }
 
+        if self.scene.options.follows {
+            return None;
+        }
+
         let has_led = self.earlier(server).is_some_and(|before| is_established(before) && self.epoch_word().is_some());
         if has_led && server.state != DisplayState::Leading {
             return Some(self.scene.texts.t(Key::ServerHasLed));

@@ -50,9 +50,9 @@ impl Regions {
         let rules = if scene.options.follows { RULES } else { 0.0 };
         let type_size = match is_wide {
             true => {
-                scene.type_size(66.0, rules + PHASES + needs.around_logs + needs.servers * 1.55 + needs.znodes + 1.0)
+                scene.type_size(68.0, rules + PHASES + needs.around_logs + needs.servers * 1.55 + needs.znodes + 1.0)
             }
-            false => scene.type_size(29.0, 42.0),
+            false => scene.type_size(29.0, 36.0 + needs.servers * 1.5),
         };
 
         let servers = Area::new(0.0, 0.0, width, height).grown(-type_size * 0.35);
@@ -71,7 +71,7 @@ impl Regions {
 
     fn place_beside(&mut self, needs: &Needs) {
         let size = self.type_size;
-        let width = if needs.has_sites { size * 22.0 } else { self.servers.width() * 0.44 };
+        let width = self.servers.width() * if needs.has_sites { 0.3 } else { 0.41 };
         let mut side =
             Area { left: self.servers.right - width, right: self.servers.right - size * 0.5, ..self.servers };
 
@@ -86,18 +86,22 @@ impl Regions {
         self.phases = parts.phases.then(|| side.take_top(PHASES * size));
         let for_logs = if parts.znodes { spare * 0.65 } else { spare };
         self.logs = parts.logs.then(|| side.take_top(needs.logs(for_logs) * size));
+        side.top += (spare * 0.1).min(0.6) * size;
         self.znodes = parts.znodes.then_some(side);
     }
 
     fn stack(&mut self, needs: &Needs) {
         let size = self.type_size;
-        let for_servers = if needs.has_sites { 32.0 } else { (10.0 + needs.servers * 2.2).min(23.0) };
+        let for_servers = if needs.has_sites { 32.0 } else { (10.0 + needs.servers * 2.2).min(22.0) };
         let mut spare = self.servers.height() / size - for_servers;
         let parts = needs.fitting(&mut spare);
 
         self.phases = parts.phases.then(|| self.servers.take_top(PHASES * size));
         self.znodes = parts.znodes.then(|| self.servers.take_bottom((needs.znodes + spare * 0.15) * size));
         self.logs = parts.logs.then(|| self.servers.take_bottom(needs.logs(spare * 0.3) * size));
+        for part in self.logs.iter_mut().chain(&mut self.znodes) {
+            part.left += size * 0.6;
+        }
     }
 }
 
@@ -134,7 +138,7 @@ impl Needs {
 
         let logs = take(self.parts.logs, self.logs(0.0));
         let phases = take(self.parts.phases, PHASES);
-        let znodes = take(self.parts.znodes, self.znodes);
+        let znodes = take(self.parts.znodes && logs == self.parts.logs, self.znodes);
         Parts { phases, logs, znodes }
     }
 }

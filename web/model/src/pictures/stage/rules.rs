@@ -1,6 +1,7 @@
 //! The rules below a followed message, with the one that has decided. A narrow picture has only that one.
 
 use super::Canvas;
+use super::arrangement::divide;
 use crate::drawing::{Anchor, Group, point, text};
 use crate::follow::Presentation;
 use crate::follow::reaction::Consequence;
@@ -8,6 +9,8 @@ use crate::follow::rules::{RULES, Topic};
 use crate::geometry::Area;
 
 const MAX_LINES: usize = 3;
+/// What a rule needs besides its words, for its number and the ends of its lines, in type sizes.
+const MARGIN: f64 = 9.0;
 
 impl Canvas<'_> {
     pub(super) fn rules(&self, topic: Topic, mut area: Area) -> Group {
@@ -19,9 +22,9 @@ impl Canvas<'_> {
         list.rect("plain-box", area, size * 0.6);
 
         if self.regions.is_wide {
-            let width = area.width() / RULES as f64;
-            for number in 1..=RULES {
-                let own = Area::new(area.left + width * (number - 1) as f64, area.top, width, area.height());
+            let lengths = (1..=RULES).map(|number| text::width(&topic.rule(self.scene.texts, number), 1.0) + MARGIN);
+            for (number, (left, right)) in (1..).zip(divide(area.left, area.right, 0.0, lengths.collect())) {
+                let own = Area { left, right, ..area };
                 list.add(self.rule(topic, number, own, deciding.contains(&number)));
             }
         } else if let Some(number) = deciding.first() {

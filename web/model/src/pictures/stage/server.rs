@@ -8,9 +8,11 @@ use super::site_plan::ROW;
 use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::follow::Thread;
+use crate::follow::rules::Topic;
 use crate::geometry::{Area, Point};
 use crate::live::knowledge;
 use crate::pictures::colours::{candidate_class, epoch_class};
+use crate::pictures::diagrams::logs::grid;
 use crate::pictures::{Scene, timer_arc};
 use crate::texts::captions::phase_key;
 use crate::texts::states::{state_key, state_word};
@@ -28,7 +30,7 @@ const FINGER: f64 = 18.0;
 /// A line of words beside a disc, and its style class.
 pub(super) type Line = (String, &'static str);
 
-/// The most lines that a server has to say. It doesn't depend on the moment, so the servers keep their places.
+/// The most lines that a server has to say. It rarely changes, so the servers keep their places.
 pub(super) fn line_count(scene: &Scene<'_>, regions: &Regions, has_sites: bool) -> usize {
     let is_sampled =
         |server: &ServerView| server.state != DisplayState::Down && !knowledge::has_details(scene.mirror, server.id);
@@ -37,14 +39,21 @@ pub(super) fn line_count(scene: &Scene<'_>, regions: &Regions, has_sites: bool) 
     } else if scene.view.servers.iter().any(is_sampled) {
         3
     } else {
-        1 + usize::from(regions.znodes.is_none() || scene.options.details)
+        let has_state = super::subject(scene).is_some() || !(grid::is_zab(scene) || grid::is_raft(scene));
+        1 + usize::from((shows_values(scene, regions) && has_state) || scene.options.details)
     }
+}
+
+/// Without the znodes, each server has its value. The rules of elections and recoveries are not about values.
+fn shows_values(scene: &Scene<'_>, regions: &Regions) -> bool {
+    let topic = scene.focus.topic(scene.world.spec().protocol, scene.view);
+    regions.znodes.is_none() && !(scene.options.follows && matches!(topic, Topic::Election | Topic::Recovery))
 }
 
 /// The vote of a server of ZooKeeper's protocol during an election. One that has just lost its leader has none yet.
 pub(super) fn vote_of(server: &ServerView) -> Option<Vote> {
     let is_voting = server.state == DisplayState::Looking && !server.paused && !server.ballots.is_empty();
-    server.vote.filter(|vote| is_voting && vote.leader != ServerId::NONE)
+    server.vote.filter(|vote| is_voting && !is_observer(server) && vote.leader != ServerId::NONE)
 }
 
 fn candidate(server: &ServerView) -> Option<ServerId> {
@@ -147,7 +156,7 @@ impl Canvas<'_> {
             && self.scene.options.details
         {
             lines.push((t.t(phase_key(phase)), "soft-text"));
-        } else if self.regions.znodes.is_none()
+        } else if shows_values(self.scene, &self.regions)
             && server.state != DisplayState::Down
             && (self.subject.is_some() || self.epoch_word().is_none())
         {

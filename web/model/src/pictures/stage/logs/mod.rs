@@ -35,6 +35,9 @@ impl Canvas<'_> {
 
         let mut logs = Group::new("logs", "stage-logs");
         logs.add(self.part_title(&self.scene.texts.t(Key::StageLogs), View::Logs, title));
+        if !table.columns.is_empty() {
+            logs.groups.extend(self.entry_key(title).map(Into::into));
+        }
         logs.add(self.remarks(islands, &table, area.right));
         logs.add(self.epochs(&table, heading));
         logs.add(self.numbers(&table, area.left));
@@ -53,6 +56,25 @@ impl Canvas<'_> {
             || matches!(self.topic(), Some(Topic::Election | Topic::Recovery))
     }
 
+    /// What a filled and a dashed entry mean, at the end of the title's row. `None` without room.
+    fn entry_key(&self, row: Area) -> Option<Group> {
+        let t = self.scene.texts;
+        let size = (self.regions.type_size * 0.8).max(self.scene.smallest_type);
+        let mut key = Group::new("key", "e0");
+        let mut end = point(row.right, row.middle().y);
+
+        for (state, _, meaning) in [Status::Proposed, Status::Applied].map(look) {
+            let words = t.t(meaning);
+            key.text("soft-text", end, size, Anchor::End, &words);
+            end.x -= text::width(&words, size) + size * 0.8;
+            key.add(parts::entry(meaning.name(), Area::around(end, size * 1.1, size * 0.8), size * 0.6, state, ""));
+            end.x -= size * 1.3;
+        }
+
+        let title = (text::width(&t.t(Key::StageLogs), 1.0) + 1.5) * self.side_type();
+        (end.x >= row.left + title).then_some(key)
+    }
+
     /// The name of each epoch, above its columns.
     fn epochs(&self, table: &Table<'_>, heading: Area) -> Group {
         let mut epochs = Group::new("epochs", "");
@@ -65,15 +87,18 @@ impl Canvas<'_> {
             let (Some((column, first)), Some((_, last))) = (run.first(), run.last()) else { continue };
             let Some(epoch) = epoch_of(column) else { continue };
             let is_last = table.columns.last().is_some_and(|(_, area)| area == last);
-            let room = if is_last { heading.right } else { last.right } - first.left;
+            let right = if is_last { heading.right } else { last.right };
+            // The first name may begin above the servers' numbers.
+            let room = right - if index == 0 { heading.left } else { first.left };
 
             let name = text::first_fitting(
                 &[&self.scene.texts.fill(word, &[("n", &epoch)]), &epoch.to_string(), ""],
                 size,
                 room,
             );
-            let mut group = Group::new(format!("{index}-{epoch}"), epoch_class(epoch))
-                .at(point(first.left, heading.top + size * 0.6));
+            let left = first.left.min(right - text::width(&name, size) - size * 0.2);
+            let mut group =
+                Group::new(format!("{index}-{epoch}"), epoch_class(epoch)).at(point(left, heading.top + size * 0.6));
             group.text("epoch-text", Point::default(), size, Anchor::Start, &name);
             epochs.add(group);
         }

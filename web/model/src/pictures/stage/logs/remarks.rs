@@ -74,6 +74,13 @@ impl Canvas<'_> {
             return Some((t.t(key), "soft-text"));
         }
 
+        if let Some(dropped) = self.dropped(server) {
+            return Some((t.fill(Key::ServerDropped, &[("write", &self.content(&dropped.transaction))]), "alarm-text"));
+        }
+        if is_being_written(server, server.logged) && !self.is_under_load() {
+            return Some((t.t(Key::StageWriting), "soft-text"));
+        }
+
         let is_empty = server.logged == Zxid::ZERO && server.log.is_empty() && self.scene.mirror.is_none();
         self.repair(server)
             .map(|repair| (repair, "bold-text"))

@@ -1,5 +1,6 @@
 //! Which entries have room in the logs, what they say, and where they stand. Constants are in type sizes.
 
+use super::common_zxid;
 use crate::drawing::{point, text};
 use crate::geometry::Area;
 use crate::live::knowledge;
@@ -7,15 +8,15 @@ use crate::pictures::diagrams::logs::grid;
 use crate::pictures::diagrams::logs::grid::Column;
 use crate::pictures::stage::Canvas;
 use zebu_core::id::ServerId;
+use zebu_core::typed::message::Transaction;
 use zebu_core::typed::view::ServerView;
 
 /// The room after a server's number, for the remarks, and between two entries.
 const OLDER: f64 = 1.4;
 const REMARKS: f64 = 8.2;
 const GAP: f64 = 0.28;
-/// The least width of an entry, and that of one without a text.
+/// The least width of an entry.
 const ENTRY: f64 = 2.3;
-const BLANK: f64 = 0.8;
 
 pub(super) struct Table<'a> {
     /// Each row reaches from the first to the last column.
@@ -61,20 +62,15 @@ impl<'a> Table<'a> {
     }
 }
 
-/// Sessions would push the writes out of sight. So only the newest has its word, and one that all have is left out.
 fn worded_columns(canvas: &Canvas<'_>) -> Vec<Column> {
-    let scene = canvas.scene;
     let shows_zxids = canvas.shows_zxids();
-    let mut columns = grid::columns(scene, shows_zxids);
-    let last = columns.len().saturating_sub(1);
-
-    for (index, column) in columns.iter_mut().enumerate() {
-        column.cells.retain(|(id, _)| knowledge::has_details(scene.mirror, *id));
-        let is_mixed = super::common_zxid(column).is_none();
+    let mut columns = grid::columns(canvas.scene, true);
+    for column in &mut columns {
+        column.cells.retain(|(id, _)| knowledge::has_details(canvas.scene.mirror, *id));
+        let is_mixed = common_zxid(column).is_none();
         for (_, cell) in &mut column.cells {
             cell.content = match canvas.transaction_at(cell.zxid) {
-                _ if shows_zxids => cell.zxid.to_string(),
-                Some(transaction) if transaction.is_session() && index < last => String::new(),
+                Some(_) if shows_zxids => cell.zxid.to_string(),
                 Some(transaction) if is_mixed => format!("{} {}", cell.zxid, canvas.content(transaction)),
                 Some(transaction) => canvas.content(transaction),
                 None => cell.zxid.to_string(),
@@ -82,18 +78,19 @@ fn worded_columns(canvas: &Canvas<'_>) -> Vec<Column> {
         }
     }
 
-    let is_settled = |column: &Column| column.cells.len() == scene.view.servers.len() && is_blank(column);
-    columns.retain(|column| !column.cells.is_empty() && !is_settled(column));
+    columns.retain(|column| !column.cells.is_empty() && (shows_zxids || !is_old_session(canvas, column)));
     columns
 }
 
-fn is_blank(column: &Column) -> bool {
-    column.cells.iter().all(|(_, cell)| cell.content.is_empty())
+/// Sessions would push the writes out of sight. One matters while it is open, and at the end of a log, where it can
+/// decide an election.
+fn is_old_session(canvas: &Canvas<'_>, column: &Column) -> bool {
+    let Some(zxid) = common_zxid(column) else { return false };
+    let matters =
+        |server: &ServerView| server.logged == zxid || server.outstanding.iter().any(|(open, _)| *open == zxid);
+    canvas.transaction_at(zxid).is_some_and(Transaction::is_session) && !canvas.scene.view.servers.iter().any(matters)
 }
 
 fn width(column: &Column) -> f64 {
-    if is_blank(column) {
-        return BLANK;
-    }
     column.cells.iter().map(|(_, cell)| text::width(&cell.content, 1.0) + 0.7).fold(ENTRY, f64::max)
 }

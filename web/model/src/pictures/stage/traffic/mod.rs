@@ -14,7 +14,7 @@ use std::rc::Rc;
 use zebu_core::typed::view::{Flight, Place};
 
 /// The share of its way after which a message stops on a cut link: just before the cross.
-const CUT: f64 = 0.36;
+const CUT: f64 = 0.25;
 /// The length of the trail that shows a token's direction, in type sizes.
 const TRAIL: f64 = 2.6;
 

@@ -15,15 +15,15 @@ pub(super) const HEIGHT: f64 = 1.55;
 const VALUE_LENGTH: usize = 24;
 
 impl Canvas<'_> {
-    /// The sign around its origin, and its width.
-    pub(super) fn sign(&self, message: &Message, size: f64) -> (Group, f64) {
+    /// The sign around its origin, and its width. `write` is the text in the box of a write.
+    pub(super) fn sign(&self, message: &Message, write: Option<&str>, size: f64) -> (Group, f64) {
         let meaning = Meaning::of(message);
-        if let Some(content) = self.carried_write(message) {
+        if let Some(content) = write {
             let state =
                 if matches!(meaning, Meaning::Commit(_)) { EntryState::Committed } else { EntryState::Proposed };
-            let width = (text::width(&content, size) + size * 0.7).max(size * 2.2);
+            let width = (text::width(content, size) + size * 0.7).max(size * HEIGHT);
             return (
-                parts::entry("sign", Area::around(Point::default(), width, size * HEIGHT), size, state, &content),
+                parts::entry("sign", Area::around(Point::default(), width, size * HEIGHT), size, state, content),
                 width,
             );
         }

@@ -21,6 +21,7 @@ const MAX_TOKENS: usize = 20;
 const MAX_LABELS: usize = 3;
 /// In type sizes.
 const LONGEST_LABEL: f64 = 13.0;
+const LONGEST_WRITE: f64 = 4.5;
 /// Shares of the way while a message is followed: where the others wait, and where it ends.
 const WAITING: f64 = 0.12;
 const ARRIVED: f64 = 0.9;
@@ -126,7 +127,20 @@ impl Canvas<'_> {
 
     fn token(&self, flight: &Flight, way: Way, size: f64) -> Token {
         let message = &flight.message;
-        let (sign, width) = self.sign(message, size);
+        let mut write = self.carried_write(message);
+        let mut words = self.label(message, write.is_some());
+
+        // A long write would cover a short link. Its box is empty then, and the label names it.
+        let room =
+            (way.from.distance(way.to) * way.barrier.unwrap_or(1.0) * 0.6).clamp(size * 2.0, size * LONGEST_WRITE);
+        if let Some(content) = write.as_mut().filter(|content| text::width(content, size) > room) {
+            if !self.scene.options.details {
+                words = format!("{words} {content}");
+            }
+            content.clear();
+        }
+
+        let (sign, width) = self.sign(message, write.as_deref(), size);
         let colour = match message.subject {
             Subject::Vote { candidate, .. } => candidate_class(candidate),
             _ => message.epoch.filter(|epoch| epoch.0 > 0).map_or("in-ink", epoch_class),
@@ -134,7 +148,7 @@ impl Canvas<'_> {
         let lit = self.marks.lit_messages.get(&flight.id).map_or("", |side| side.class());
 
         let wave = format!("{}-{}", message.kind, message.is_reply);
-        let words = text::fit(self.label(message).trim(), size, size * LONGEST_LABEL);
+        let words = text::fit(words.trim(), size, size * LONGEST_LABEL);
         Token {
             id: flight.id,
             way: way.beside_ends(width, size),
@@ -146,15 +160,15 @@ impl Canvas<'_> {
     }
 
     /// What the sign doesn't say already.
-    fn label(&self, message: &Message) -> String {
+    fn label(&self, message: &Message, has_write: bool) -> String {
         let texts = self.scene.texts;
         if self.scene.options.details {
             return messages::message(texts, message);
         }
 
-        let has_write = self.carried_write(message).is_some();
         match Meaning::of(message) {
             Meaning::Write | Meaning::Request if has_write => texts.t(Key::StageWaveWrite),
+            _ if self.epoch_word().is_none() => Wording { texts, view: self.scene.view }.label(message),
             Meaning::Proposal(_) => texts.t(Key::StageWaveProposal),
             Meaning::Commit(_) if has_write => texts.t(Key::StageWaveCommit),
             Meaning::Ack(_) => texts.t(Key::StageWaveAck),

@@ -68,6 +68,10 @@ impl<'a> Canvas<'a> {
                 &text::fit(&note, self.side_type(), area.width()),
             );
         }
+        if nodes.len() == 1 && self.lists_all_znodes() {
+            let at = point(body.left + size * 2.2, body.middle().y);
+            group.text("soft-text", at, self.side_type(), Anchor::Start, &t.t(Key::ServerNoData));
+        }
         self.add_tree(&mut group, server, &nodes, body);
         group
     }
