@@ -56,7 +56,7 @@ pub struct History {
     places: Vec<f32>,
     flow: Flow,
     waves: Waves,
-    leaders: Leaders,
+    pub(super) leaders: Leaders,
     has_load: bool,
 }
 
@@ -114,7 +114,6 @@ impl History {
                 self.entries.push(Entry { event, at: record.at, importance, what: Rc::new(record.event.clone()) });
             }
             self.flow.take(record, event);
-            self.leaders.record(&record.event, event);
         }
         self.waves.record(records, event, self.has_load);
     }

@@ -1,27 +1,38 @@
-//! When a run had an established leader, and in which epoch.
+//! When a run had an established leader, and in which epoch. It asks the world and not the events, because a run of
+//! real servers may begin long after their election.
 
-use zebu_core::collections::BTreeMap;
+use crate::history::driver::Driver;
 use zebu_core::id::{Epoch, ServerId};
-use zebu_core::protocol_event::{PhaseName, ProtocolEvent};
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::protocol::StepKind;
-use zebu_core::wire::notification::ServerState;
+use zebu_core::sim::spec::Protocol;
+use zebu_core::stream::{Mirror, Presence};
+use zebu_core::typed::trace::{TraceEvent, TraceRecord};
 
-/// The leaders after each moment at which they changed. One that is cut off may lead beside its successor.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Leadership {
+    Leader(ServerId, Epoch),
+    NoLeader,
+    /// The protocol has no elections, or a server that can't be seen may lead.
+    Unknown,
+}
+
+/// Each change with its moment, oldest first.
 #[derive(Clone, Debug, Default)]
-pub struct Leaders(Vec<(u64, BTreeMap<ServerId, Epoch>)>);
+pub struct Leaders(Vec<(u64, Leadership)>);
 
 impl Leaders {
-    pub(super) fn record(&mut self, event: &TraceEvent, moment: u64) {
-        let Some((server, epoch)) = change(event) else { return };
-        let mut leaders = self.0.last().map(|(_, leaders)| leaders.clone()).unwrap_or_default();
+    /// Looks at the world after a move or a command with these records.
+    pub(super) fn record(&mut self, driver: &Driver, records: &[TraceRecord], moment: u64) {
+        let last = self.0.last().map(|(_, leadership)| *leadership);
+        let is_traffic =
+            |record: &TraceRecord| matches!(record.event, TraceEvent::Sent { .. } | TraceEvent::Delivered { .. });
 
-        let before = match epoch {
-            Some(epoch) => leaders.insert(server, epoch),
-            None => leaders.remove(&server),
+        let now = match driver.mirror() {
+            Some(mirror) => of_real_servers(mirror),
+            None if last.is_some() && records.iter().all(is_traffic) => return,
+            None => of_simulation(driver, last),
         };
-        if before != epoch {
-            self.0.push((moment, leaders));
+        if last != Some(now) {
+            self.0.push((moment, now));
         }
     }
 
@@ -29,34 +40,33 @@ impl Leaders {
         self.0.truncate(self.0.partition_point(|(from, _)| *from <= moment));
     }
 
-    /// The newest epoch that has a leader, from each of these moments on.
-    pub fn epochs(&self) -> Vec<(u64, Option<Epoch>)> {
-        let mut epochs = vec![(0, None)];
-        epochs.extend(self.0.iter().map(|(from, leaders)| (*from, leaders.values().max().copied())));
-        epochs.dedup_by_key(|(_, epoch)| *epoch);
-        epochs
+    pub fn changes(&self) -> &[(u64, Leadership)] {
+        &self.0
     }
 }
 
-/// The server that leads an epoch after this event, or that surely doesn't.
-fn change(event: &TraceEvent) -> Option<(ServerId, Option<Epoch>)> {
-    match event {
-        TraceEvent::Stopped { server, .. } | TraceEvent::Halted { server, .. } => Some((*server, None)),
-        TraceEvent::Note { server, what } => match what {
-            ProtocolEvent::Established { epoch, .. }
-            | ProtocolEvent::Phase { state: ServerState::Leading, phase: PhaseName::Broadcast, epoch } => {
-                Some((*server, Some(*epoch)))
-            }
-            ProtocolEvent::ElectionStarted { .. } | ProtocolEvent::StoodDown { .. } => Some((*server, None)),
-            _ => None,
-        },
-        TraceEvent::ProtocolStep { server, what } => match what.kind {
-            StepKind::Established => Some((*server, what.number())),
-            StepKind::GivesUp | StepKind::Outbid | StepKind::Prospect | StepKind::FollowsProspect => {
-                Some((*server, None))
-            }
-            _ => None,
-        },
-        _ => None,
+fn of_real_servers(mirror: &Mirror) -> Leadership {
+    let has_unseen = || mirror.servers.iter().any(|server| matches!(mirror.presence(server.id), Presence::Unknown(_)));
+    match mirror.known_leader() {
+        Some((id, epoch)) => Leadership::Leader(id, epoch),
+        None if has_unseen() => Leadership::Unknown,
+        None => Leadership::NoLeader,
+    }
+}
+
+fn of_simulation(driver: &Driver, last: Option<Leadership>) -> Leadership {
+    let world = driver.world();
+    if !matches!(world.spec().protocol, Protocol::ZooKeeper | Protocol::PaperZab | Protocol::Raft { .. }) {
+        return Leadership::Unknown;
+    }
+
+    match (world.leader(), last) {
+        (None, _) => Leadership::NoLeader,
+        // A view is expensive, and a leader keeps its epoch.
+        (Some(id), Some(same @ Leadership::Leader(before, _))) if id == before => same,
+        (Some(id), _) => {
+            let leader = world.view().servers.into_iter().find(|server| server.id == id);
+            leader.map_or(Leadership::Unknown, |leader| Leadership::Leader(id, leader.epoch))
+        }
     }
 }

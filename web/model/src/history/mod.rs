@@ -9,7 +9,7 @@ pub mod causes;
 pub mod driver;
 pub mod event_index;
 pub mod importance;
-mod leaders;
+pub mod leaders;
 pub mod load;
 pub mod messages;
 pub mod playback;

@@ -246,6 +246,9 @@ impl Timeline {
             self.highlight_timed_fault();
         }
         records.extend(given);
+        if fresh {
+            self.branch.history.leaders.record(&self.driver, &records, self.moment);
+        }
         if self.moment.is_multiple_of(self.checkpoint_interval()) {
             self.checkpoint();
         }
@@ -307,6 +310,7 @@ impl Timeline {
         let records = self.driver.trace();
         self.listen(&records);
         self.branch.history.record(&records, self.moment);
+        self.branch.history.leaders.record(&self.driver, &records, self.moment);
         self.highlight_timed_fault();
         records
     }

@@ -2,11 +2,11 @@
 
 use crate::drawing::text;
 use crate::history::event_index::History;
+use crate::history::leaders::Leadership;
 use crate::texts::{Key, Texts};
 use zebu_core::collections::BTreeSet;
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::sim::command::Command;
-use zebu_core::sim::spec::Protocol;
 use zebu_core::typed::trace::TraceEvent;
 use zebu_scenario_file::saved_run::Bookmark;
 
@@ -36,14 +36,6 @@ pub struct Period {
     pub leadership: Leadership,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Leadership {
-    Epoch(Epoch),
-    NoLeader,
-    /// The protocol has no elections.
-    NotElected,
-}
-
 #[derive(Clone, Debug, PartialEq)]
 pub struct NamedMoment {
     pub moment: u64,
@@ -61,7 +53,7 @@ pub struct Label<'a> {
 }
 
 impl Overview {
-    pub fn new(texts: &Texts, history: &History, protocol: Protocol, now: u64, bookmarks: &[&Bookmark]) -> Overview {
+    pub fn new(texts: &Texts, history: &History, now: u64, bookmarks: &[&Bookmark]) -> Overview {
         let named =
             |moment, name, is_bookmark| NamedMoment { moment, place: place(history, moment), name, is_bookmark };
 
@@ -71,7 +63,7 @@ impl Overview {
         moments.extend(bookmarks.iter().map(|mark| named(mark.moment, mark.name.clone(), true)));
         moments.sort_by_key(|named| named.moment);
 
-        Overview { periods: periods(history, protocol), moments, head: place(history, now) }
+        Overview { periods: periods(history), moments, head: place(history, now) }
     }
 
     /// The names that fit side by side, oldest first. A name gives way to a later one, but never leaves its tick.
@@ -100,9 +92,9 @@ impl Period {
     /// As much of its name as fits, on a timeline of this width.
     pub fn label(&self, texts: &Texts, room: f64, size: f64) -> Option<String> {
         let names = match self.leadership {
-            Leadership::Epoch(Epoch(n)) => vec![texts.fill(Key::TimelineEpoch, &[("n", &n)]), n.to_string()],
+            Leadership::Leader(_, Epoch(n)) => vec![texts.fill(Key::TimelineEpoch, &[("n", &n)]), n.to_string()],
             Leadership::NoLeader => vec![texts.t(Key::TimelineNoLeader)],
-            Leadership::NotElected => Vec::new(),
+            Leadership::Unknown => Vec::new(),
         };
 
         let room = (self.to - self.from) * room - 2.0 * NAME_PADDING * size;
@@ -114,19 +106,21 @@ fn place(history: &History, moment: u64) -> f64 {
     (f64::from(history.place(moment) / history.length().max(1.0)) * STEPS).round() / STEPS
 }
 
-fn periods(history: &History, protocol: Protocol) -> Vec<Period> {
-    if !matches!(protocol, Protocol::ZooKeeper | Protocol::PaperZab | Protocol::Raft { .. }) {
-        return vec![Period { from: 0.0, to: 1.0, leadership: Leadership::NotElected }];
+fn periods(history: &History) -> Vec<Period> {
+    let changes = history.leaders().changes();
+    let mut period =
+        Period { from: 0.0, to: 1.0, leadership: changes.first().map_or(Leadership::Unknown, |(_, first)| *first) };
+
+    let mut periods = Vec::new();
+    for &(moment, leadership) in changes.iter().skip(1) {
+        let from = place(history, moment);
+        periods.push(Period { to: from, ..period });
+        period = Period { from, to: 1.0, leadership };
     }
 
-    let epochs = history.leaders().epochs();
-    let ends = epochs.iter().skip(1).map(|(from, _)| place(history, *from)).chain([1.0]);
-    let periods = epochs.iter().zip(ends).map(|(&(from, epoch), to)| Period {
-        from: place(history, from),
-        to,
-        leadership: epoch.map_or(Leadership::NoLeader, Leadership::Epoch),
-    });
-    periods.filter(|period| period.to > period.from).collect()
+    periods.push(period);
+    periods.retain(|period| period.to > period.from);
+    periods
 }
 
 /// Like faults or repairs of one moment.

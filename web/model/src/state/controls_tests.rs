@@ -2,7 +2,9 @@
 
 use crate::action::view_options::ViewAction;
 use crate::action::{Action, Panel, Target, TimeAction, View};
+use crate::history::leaders::Leadership;
 use crate::history::run_until::Goal;
+use crate::history::timeline::Timeline;
 use crate::state::suggestion::Suggestion;
 use crate::state::{OpenPanels, State};
 use crate::texts::Lang;
@@ -92,16 +94,27 @@ fn the_band_has_the_epoch_of_the_leader_at_every_moment() {
     for protocol in ["zookeeper", "raft", "paper-zab"] {
         let mut state = after_all_suggestions(&format!("#/free?servers=3&protocol={protocol}"));
         let run = &mut state.playback.timeline;
-        let epochs = run.history().leaders().epochs();
+        let epochs = run.history().leaders().changes().to_vec();
         assert!(epochs.len() > 4, "{protocol}: {epochs:?}");
 
         run.seek(0);
         while run.moment() < run.frontier() && run.step().is_some() {
             let (_, shown) = epochs.iter().rfind(|(from, _)| *from <= run.moment()).unwrap();
             let leader = run.world().view().servers.into_iter().find(|server| Some(server.id) == run.world().leader());
-            assert_eq!(*shown, leader.map(|leader| leader.epoch), "{protocol} at {}", run.moment());
+            let expected = leader.map_or(Leadership::NoLeader, |leader| Leadership::Leader(leader.id, leader.epoch));
+            assert_eq!(*shown, expected, "{protocol} at {}", run.moment());
         }
     }
+}
+
+#[test]
+fn the_band_has_a_leader_that_was_elected_before_the_run_began() {
+    let mut state = settled("#/free");
+    state.playback.timeline = Timeline::new(state.timeline().driver().clone());
+    state.playback.timeline.step();
+
+    let periods = state.overview().periods;
+    assert!(matches!(periods[..], [only] if matches!(only.leadership, Leadership::Leader(..))), "{periods:?}");
 }
 
 #[test]

@@ -217,7 +217,7 @@ impl State {
     pub fn overview(&self) -> Overview {
         let run = self.timeline();
         let bookmarks: Vec<_> = self.time.bookmarks.iter().filter(|mark| mark.line == run.branch()).collect();
-        Overview::new(&self.texts, run.history(), self.spec().protocol, run.moment(), &bookmarks)
+        Overview::new(&self.texts, run.history(), run.moment(), &bookmarks)
     }
 
     /// The state of the real ensemble, while the page shows the present.

@@ -8,9 +8,10 @@ use crate::widgets::context::{Lab, use_lab};
 use web_sys::{Element, HtmlInputElement};
 use yew::prelude::*;
 use zebu_lab_model::action::{Action, TimeAction};
+use zebu_lab_model::history::leaders::Leadership;
 use zebu_lab_model::pictures::bands::{Model, Stretch, WHOLE};
 use zebu_lab_model::pictures::colours::epoch_class;
-use zebu_lab_model::pictures::timeline::{Label, Leadership, NamedMoment, Overview, Period};
+use zebu_lab_model::pictures::timeline::{Label, NamedMoment, Overview, Period};
 use zebu_lab_model::texts::{Key, Texts};
 
 /// With more servers than this the lanes are too thin for words.
@@ -73,9 +74,9 @@ fn between(from: f64, to: f64) -> String {
 
 fn period(period: &Period, label: Option<String>) -> Html {
     let class = match period.leadership {
-        Leadership::Epoch(epoch) => epoch_class(epoch),
+        Leadership::Leader(_, epoch) => epoch_class(epoch),
         Leadership::NoLeader => "no-leader",
-        Leadership::NotElected => "e0",
+        Leadership::Unknown => "e0",
     };
     html! {
         <i class={classes!("period", class)} style={between(period.from, period.to)}>
