@@ -94,7 +94,7 @@ impl App {
 
         let choice = self.state.way_back()?;
         let label = self.state.texts.t(match choice {
-            ViewAction::Show(View::Stage) => Key::BarToStage,
+            ViewAction::Show(View::Stage) | ViewAction::Parts(_) => Key::BarToStage,
             ViewAction::Show(_) => Key::BarToLesson,
             _ => Key::BarStopFollowing,
         });

@@ -140,7 +140,7 @@ impl App {
                     </div>
                 }
                 if options.view == View::Stage && options.parts != Parts::ALL {
-                    <Button label={t.t(Key::ToolsAllParts)} action={Action::View(ViewAction::Parts(Parts::ALL))}/>
+                    <Button label={t.t(Key::StageAllParts)} action={Action::View(ViewAction::Parts(Parts::ALL))}/>
                 }
             </div>
         }

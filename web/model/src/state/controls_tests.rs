@@ -1,7 +1,7 @@
 //! The controls below the picture: the suggested fault, the timeline, Tools, and the way back.
 
 use crate::action::view_options::ViewAction;
-use crate::action::{Action, Panel, Target, TimeAction, View};
+use crate::action::{Action, Panel, Parts, Target, TimeAction, View};
 use crate::history::leaders::Leadership;
 use crate::history::run_until::Goal;
 use crate::history::timeline::Timeline;
@@ -164,6 +164,13 @@ fn escape_closes_what_is_open_and_then_leads_from_every_view_to_the_stage() {
             assert_eq!((state.view_options.view, state.way_back()), (View::Stage, None));
         }
     }
+}
+
+#[test]
+fn escape_brings_back_the_parts_beside_enlarged_servers() {
+    let mut state = State::after(Action::View(ViewAction::Parts(Parts::NONE)));
+    state.act(Action::Escape);
+    assert_eq!(state.view_options.parts, Parts::ALL);
 }
 
 #[test]

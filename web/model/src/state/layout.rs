@@ -1,7 +1,7 @@
 //! What the page shows around the picture.
 
 use crate::action::view_options::{ViewAction, ViewOptions};
-use crate::action::{Action, Panel, View};
+use crate::action::{Action, Panel, Parts, View};
 use crate::state::mode::Mode;
 use crate::state::playback::Playback;
 use zebu_core::scenario::Run;
@@ -123,6 +123,11 @@ pub(super) fn way_back(home: View, options: &ViewOptions, mode: &Mode, playback:
         return Some(ViewAction::Following(false));
     }
 
-    let is_away = options.view != home && !options.view.is_page() && playback.has_events();
-    is_away.then_some(ViewAction::Show(home))
+    if options.view != home && !options.view.is_page() && playback.has_events() {
+        return Some(ViewAction::Show(home));
+    }
+
+    // A lesson chooses its own parts.
+    let are_servers_enlarged = options.view == View::Stage && options.parts == Parts::NONE && mode.scenario().is_none();
+    are_servers_enlarged.then_some(ViewAction::Parts(Parts::ALL))
 }
