@@ -15,23 +15,14 @@ pub use thread::Thread;
 use crate::history::timeline::Timeline;
 use reaction::Reaction;
 use rules::Topic;
-use zebu_core::collections::BTreeSet;
 use zebu_core::id::ServerId;
 use zebu_core::sim::spec::Protocol;
-use zebu_core::typed::view::{Place, WorldView};
+use zebu_core::typed::view::WorldView;
 
-/// The most reactions in a trail.
-const MAX_TRAIL: usize = 14;
-
-/// How many moves a trail reaches back.
-const TRAIL_MOVES: u64 = 150;
-
-/// A reaction with those that have led to it.
+/// A reaction that is shown. It also says what became of a vote, which only the view tells.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Followed {
     pub reaction: Reaction,
-    /// Earlier reactions of the same write, election or recovery, oldest first.
-    pub trail: Vec<Reaction>,
 }
 
 /// How much of a reaction has been shown.
@@ -55,32 +46,9 @@ pub struct Focus<'a> {
 }
 
 impl Followed {
-    /// The run has to stand just after the reaction. The trail begins after the moment `start`.
-    pub fn new(reaction: Reaction, timeline: &Timeline, start: u64) -> Followed {
-        let first = start.max(reaction.moment.saturating_sub(TRAIL_MOVES)) + 1;
-        let earlier = (first..reaction.moment).rev().filter_map(|moment| Reaction::at(timeline, moment));
-
-        let topic = reaction.change.topic();
-        let mut trail = Vec::new();
-        let mut has_beginning = reaction.is_request();
-        for other in earlier.filter(|other| other.change.topic() == topic).take(MAX_TRAIL) {
-            if has_beginning {
-                break;
-            }
-            has_beginning = other.is_request();
-            trail.insert(0, other);
-        }
-        Followed { reaction: reaction.with_votes(&timeline.world().view()), trail }
-    }
-
-    /// The trail, and then the reaction itself.
-    pub fn reactions(&self) -> impl Iterator<Item = &Reaction> {
-        self.trail.iter().chain([&self.reaction])
-    }
-
-    /// The places between which its messages went.
-    pub fn places(&self) -> BTreeSet<Place> {
-        self.reactions().flat_map(|reaction| [reaction.place, reaction.origin()]).collect()
+    /// The run has to stand just after the reaction.
+    pub fn new(reaction: Reaction, timeline: &Timeline) -> Followed {
+        Followed { reaction: reaction.with_votes(&timeline.world().view()) }
     }
 }
 

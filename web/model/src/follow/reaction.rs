@@ -218,19 +218,10 @@ impl Reaction {
         if let Cause::Message(message) = &self.cause { Some(message) } else { None }
     }
 
-    /// Where its cause comes from.
-    pub fn origin(&self) -> Place {
-        self.message().map_or(self.place, |message| message.from)
-    }
-
     /// Several servers can start an election at the same moment.
     pub fn is_at(&self, server: ServerId) -> bool {
         matches!(&self.change, Consequence::StartsElection(servers) if servers.contains(&server))
             || self.place == Place::Server(server)
-    }
-
-    pub(super) fn is_request(&self) -> bool {
-        matches!(self.origin(), Place::Client(_))
     }
 
     /// The write that it is about.

@@ -126,7 +126,7 @@ impl Location<'_> {
         })
     }
 
-    /// Adds what a saved run doesn't have: the view "One message", unless the lesson chooses it, and the student's place.
+    /// Adds what a saved run doesn't have: following, unless the lesson chooses it, and the student's place.
     fn with_following(&self, address: RunAddress) -> RunAddress {
         let you = if self.is_following() { self.view_options.you } else { None };
         RunAddress { follows: self.is_following() && you.is_none() && !self.mode.lesson_follows(), you, ..address }

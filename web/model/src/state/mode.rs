@@ -108,7 +108,7 @@ impl Mode {
         self.lesson().is_some_and(|open| open.uses(View::Seat))
     }
 
-    /// Whether the lesson itself chooses the view "One message".
+    /// Whether the lesson itself turns following on.
     pub(super) fn lesson_follows(&self) -> bool {
         self.lesson().is_some_and(OpenLesson::follows)
     }

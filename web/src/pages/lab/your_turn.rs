@@ -1,4 +1,4 @@
-//! The controls of the view "One message", and the student's decisions in a server's place.
+//! The controls of following, and the student's decisions in a server's place.
 
 use crate::widgets::context::{Lab, use_lab};
 use crate::widgets::forms::value_of;

@@ -175,7 +175,7 @@ impl Following {
 
             let moment = playback.timeline.moment();
             if let Some(reaction) = viewpoint.reaction_at(playback, moment) {
-                let followed = viewpoint.followed(playback, reaction);
+                let followed = Followed::new(reaction, &playback.timeline);
                 return self.show_before(&mut playback.timeline, followed, Presentation::Travelling(0.0));
             }
             if happened.moved.starts_step || playback.timeline.driver().outcome().is_some() != was_over {
@@ -230,7 +230,7 @@ impl Following {
         }
 
         if self.has_thread() {
-            return Some(self.previous_of_thread(playback, viewpoint));
+            return Some(self.previous_of_thread(playback));
         }
 
         let shows_note = self.reading(viewpoint.mode, playback).is_some_and(|reading| reading.passage().seen.is_some());
@@ -329,7 +329,8 @@ impl Following {
 
         self.thread.take_if(|thread| !thread.holds_in(&playback.timeline));
         let reaction = if viewpoint.is_following() { last_reaction(playback, viewpoint) } else { None };
-        self.shown = reaction.map(|reaction| Shown::new(viewpoint.followed(playback, reaction), Presentation::Done));
+        self.shown =
+            reaction.map(|reaction| Shown::new(Followed::new(reaction, &playback.timeline), Presentation::Done));
         self.position = position;
     }
 }

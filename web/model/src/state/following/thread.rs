@@ -2,8 +2,8 @@
 
 use super::viewpoint::Viewpoint;
 use super::{Following, Shown, stop};
-use crate::follow::Presentation;
 use crate::follow::reaction::Reaction;
+use crate::follow::{Followed, Presentation};
 use crate::history::timeline::Timeline;
 use crate::state::effect::Effect;
 use crate::state::notice::Notice;
@@ -47,12 +47,12 @@ impl Following {
         self.show_thread_after(playback.timeline.moment(), playback, viewpoint)
     }
 
-    pub(super) fn previous_of_thread(&mut self, playback: &mut Playback, viewpoint: Viewpoint<'_>) -> Vec<Effect> {
+    pub(super) fn previous_of_thread(&mut self, playback: &mut Playback) -> Vec<Effect> {
         let end = self.shown.as_ref().map_or(playback.timeline.moment(), |shown| shown.followed.reaction.moment);
         let earlier = self.moments_of_thread().iter().rev().filter(|moment| **moment < end);
         let Some(reaction) = first_reaction(earlier, &mut playback.timeline) else { return stop(&playback.timeline) };
 
-        let shown = Shown::new(viewpoint.followed(playback, reaction), Presentation::Done);
+        let shown = Shown::new(Followed::new(reaction, &playback.timeline), Presentation::Done);
         let mut effects = vec![Effect::Pause];
         effects.extend(self.present(&playback.timeline, shown));
         effects
@@ -65,7 +65,7 @@ impl Following {
     fn show_thread_after(&mut self, after: u64, playback: &mut Playback, viewpoint: Viewpoint<'_>) -> Vec<Effect> {
         let later = self.moments_of_thread().iter().filter(|moment| **moment > after);
         if let Some(reaction) = first_reaction(later, &mut playback.timeline) {
-            let followed = viewpoint.followed(playback, reaction);
+            let followed = Followed::new(reaction, &playback.timeline);
             return self.show_before(&mut playback.timeline, followed, Presentation::Travelling(0.0));
         }
 

@@ -37,7 +37,7 @@ fn wait(state: &mut State) {
 }
 
 fn last_entry(state: &State) -> Thread {
-    Thread::Entry(state.view().servers[0].log.last().unwrap().zxid)
+    Thread::Entry(state.view().servers[1].log.last().unwrap().zxid)
 }
 
 fn last_message(state: &State) -> Thread {

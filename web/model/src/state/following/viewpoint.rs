@@ -1,7 +1,6 @@
 //! Whose reactions are followed, and from when on.
 
 use crate::action::view_options::ViewOptions;
-use crate::follow::Followed;
 use crate::follow::reaction::{Consequence, Reaction};
 use crate::follow::wording::Wording;
 use crate::state::mode::Mode;
@@ -62,10 +61,6 @@ impl<'a> Viewpoint<'a> {
         };
         let reaction = Reaction::at(&playback.timeline, moment)?;
         self.you(playback).is_none_or(|you| concerns(&reaction, you)).then_some(reaction)
-    }
-
-    pub(super) fn followed(self, playback: &Playback, reaction: Reaction) -> Followed {
-        Followed::new(reaction, &playback.timeline, self.start_of_story(playback))
     }
 
     /// What has prepared a lesson is not followed.

@@ -82,7 +82,7 @@ impl Following {
         };
 
         let wrong = Reaction::at(&playback.timeline, followed.reaction.moment);
-        let shown = Followed { reaction: wrong.unwrap_or_else(|| followed.reaction.clone()), ..followed.clone() };
+        let shown = Followed { reaction: wrong.unwrap_or_else(|| followed.reaction.clone()) };
         let answer = Answer { detour: Some(Detour { harm, branch, followed }), ..answer };
         Some(self.present(&playback.timeline, Shown { answer: Some(answer), ..Shown::new(shown, Presentation::Done) }))
     }
