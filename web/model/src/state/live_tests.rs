@@ -62,3 +62,24 @@ fn a_new_demo_ends_the_warning_during_a_replay() {
     assert_eq!(after(&mut state, first_response()), Connection::Open);
     assert!(state.live().unwrap().is_outdated, "the replay keeps its steps");
 }
+
+#[test]
+fn step_goes_through_the_waves_of_a_replay_and_says_when_it_is_over() {
+    let LiveAction::Received(mut bytes) = first_response() else { unreachable!() };
+    for (second, item) in (1..).zip([Item::Started, Item::Paused(true), Item::Paused(false)]) {
+        ServerStep { at: Instant(second * 1_000_000), server: ServerId(1), items: vec![item] }
+            .with(None)
+            .encode(&mut bytes);
+    }
+    let mut state = opened();
+    after(&mut state, LiveAction::Received(bytes));
+    state.act(Action::Seek(0));
+
+    for headline in ["Server 1 starts.", "Server 1 is paused.", "Server 1 continues."] {
+        state.act(Action::NextWave);
+        (0..20).for_each(|_| state.act(Action::Frame(0.1, 60)));
+        assert_eq!((state.narrator().caption().text.as_str(), state.player().is_playing()), (headline, false));
+    }
+    state.act(Action::NextWave);
+    assert!(state.notice.is_some());
+}

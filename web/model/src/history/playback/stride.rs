@@ -9,9 +9,9 @@ use std::collections::VecDeque;
 use std::time::Duration;
 use zebu_core::time::Instant;
 
-/// The most seconds in which messages move, and in which quiet time passes.
-const BUSY_SECONDS: f64 = 1.0;
-const QUIET_SECONDS: f64 = 0.4;
+/// The fewest and the most seconds in which messages move, and in which quiet time passes.
+const BUSY_SECONDS: (f64, f64) = (0.6, 1.0);
+const QUIET_SECONDS: (f64, f64) = (0.0, 0.4);
 
 /// The share of its way that the first message of a wave has come at the stop. Those sent after it have left by then.
 const SHARE_OF_FLIGHT: f64 = 0.6;
@@ -142,10 +142,10 @@ impl Scout<'_> {
         let seconds = flow(self.ahead.driver().world(), at - self.time(), true);
         self.ways.push(Way { at, seconds, is_busy: true, told: Told::Wave });
 
-        for (is_busy, most) in [(true, BUSY_SECONDS), (false, QUIET_SECONDS)] {
+        for (is_busy, (fewest, most)) in [(true, BUSY_SECONDS), (false, QUIET_SECONDS)] {
             let usual: f64 = self.ways.iter().filter(|way| way.is_busy == is_busy).map(|way| way.seconds).sum();
             for way in self.ways.iter_mut().filter(|way| way.is_busy == is_busy) {
-                way.seconds *= most / usual.max(most);
+                way.seconds *= if usual > 0.0 { usual.clamp(fewest, most) / usual } else { 0.0 };
             }
         }
         self.ways.into()
