@@ -26,7 +26,6 @@ use zebu_lab_model::pictures::stage::traffic::Playhead;
 use zebu_lab_model::pictures::stage::{Marks, Stage as StageModel, home, seat, subject};
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::Live;
-use zebu_lab_model::texts::captions;
 
 /// From this speed on, as a power of two, nothing has time to glide.
 const TOO_FAST: i8 = 3;
@@ -43,7 +42,7 @@ pub(super) fn stage(state: &State, layout_cache: &mut LayoutCache) -> StageModel
         is_real_time: state.live().is_some_and(Live::is_now),
         is_scripted: state.scenario().is_some() && state.timeline().driver().outcome().is_none()
             || state.playback.referee().is_some_and(|referee| referee.puzzle.is_some()),
-        spoken: state.narrator().caption_entry().and_then(|entry| captions::subject(&entry.what)),
+        spoken: state.narrator().subject(),
         ..Marks::default()
     };
     if let Some(pick) = state.view_options.pick {

@@ -164,15 +164,28 @@ impl<'a> Narrator<'a> {
     }
 
     /// The last event that has a caption of its own.
-    pub fn caption_entry(self) -> Option<&'a Entry> {
+    pub(super) fn caption_entry(self) -> Option<&'a Entry> {
         let history = self.playback.timeline.history();
         let last = history.caption_at(self.playback.timeline.moment());
         let earlier = |entry: &&Entry| history.caption_at(entry.event.checked_sub(1)?);
         std::iter::successors(last, earlier).find(|entry| seat::is_told(self.texts, &entry.what))
     }
 
+    /// The server that the headline is about, if it is about one.
+    pub fn subject(self) -> Option<ServerId> {
+        use FailoverStep::{Elected, Established, Majority, NewEpoch};
+
+        let wave = self.wave()?;
+        match wave.kind {
+            WaveKind::Intervention
+            | WaveKind::Other
+            | WaveKind::Failover(Majority | Elected | NewEpoch | Established) => captions::subject(&wave.event),
+            WaveKind::Write(..) | WaveKind::Failover(_) => None,
+        }
+    }
+
     /// The wave that the headline is about.
-    pub fn wave(self) -> Option<&'a Wave> {
+    pub(super) fn wave(self) -> Option<&'a Wave> {
         let timeline = &self.playback.timeline;
         let mut waves = told_waves(timeline, self.texts);
         match self.told() {

@@ -56,10 +56,10 @@ fn the_speed_doubles_from_a_64th_to_64() {
 #[test]
 fn the_server_that_is_marked_is_named_in_the_caption() {
     let (mut state, mut marked) = (State::at("#/s/leader-crash?paused"), BTreeSet::new());
-    for _ in 0..60 {
+    for _ in 0..200 {
         state.act(Action::Step);
-        let Some(event) = state.narrator().caption_entry().map(|entry| &entry.what) else { continue };
-        if let Some((server, caption)) = captions::subject(event).zip(captions::caption(&state.texts, event, 3)) {
+        if let Some(server) = state.narrator().subject() {
+            let caption = state.narrator().caption();
             assert!(caption.text.contains(&server.to_string()), "{server}: {}", caption.text);
             marked.insert(server);
         }
