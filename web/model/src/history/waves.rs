@@ -8,7 +8,7 @@ use std::mem::discriminant;
 use std::rc::Rc;
 use std::time::Duration;
 use zebu_core::collections::order;
-use zebu_core::id::Zxid;
+use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::protocol_event::{ProtocolEvent, StandDown, SyncKind};
 use zebu_core::time::Instant;
 use zebu_core::typed::message::{MessageKind, Subject, Transaction};
@@ -27,8 +27,8 @@ pub struct Wave {
     pub at: Instant,
     pub kind: WaveKind,
     pub event: Rc<TraceEvent>,
-    /// An epoch has just been proposed, so all followers take the steps of the recovery together.
-    pub is_in_new_epoch: bool,
+    /// The epoch that has just been proposed, and by whom. Then all followers take the steps of the recovery together.
+    pub new_epoch: Option<(Epoch, ServerId)>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -95,6 +95,13 @@ impl Wave {
         }
     }
 
+    fn proposed_epoch(&self) -> Option<(Epoch, ServerId)> {
+        let TraceEvent::Note { server, what: ProtocolEvent::EpochProposed { epoch, .. } } = *self.event else {
+            return None;
+        };
+        Some((epoch, server))
+    }
+
     fn note(&self) -> Option<&ProtocolEvent> {
         note_of(&self.event)
     }
@@ -107,9 +114,8 @@ impl Waves {
         for record in records.iter().filter(|record| !has_load || !is_routine(&record.event)) {
             if let Some(kind) = self.begun_by(record, records) {
                 let event = deciding_ack(&kind, records).unwrap_or(&record.event);
-                let is_in_new_epoch =
-                    self.open_at(record.at).any(|wave| wave.kind == WaveKind::Failover(FailoverStep::NewEpoch));
-                self.0.push(Wave { moment, at: record.at, kind, event: Rc::new(event.clone()), is_in_new_epoch });
+                let new_epoch = self.open_at(record.at).find_map(Wave::proposed_epoch);
+                self.0.push(Wave { moment, at: record.at, kind, event: Rc::new(event.clone()), new_epoch });
             }
         }
         order::sort_by_key(&mut self.0[known..], Wave::weight);

@@ -41,7 +41,7 @@ const CONDITIONS: [(&str, Condition); 22] = [
     ("the leader's log", |claim| claim.has_unsettled_server()),
     ("accepts writes", |claim| claim.server().serving && claim.server().epoch.0 == claim.number(1)),
     ("serves clients", |claim| claim.server().serving),
-    ("begin to serve", |claim| claim.view.servers.iter().any(|server| server.serving)),
+    ("followers serve", |claim| claim.server().serving && claim.server().epoch.0 == claim.number(1)),
     ("elect a new leader", |claim| claim.view.servers.iter().all(|server| server.state != DisplayState::Leading)),
     ("is elected", |claim| claim.server().state == DisplayState::Leading && !claim.server().serving),
 ];

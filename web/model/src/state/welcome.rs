@@ -36,8 +36,8 @@ pub(super) const UNATTENDED: f64 = 600.0;
 const USUAL_PACE: usize = 2;
 const VOTING_PACE: usize = 1;
 const SYNC_PACE: usize = 3;
-const RECOVERY_PACE: usize = 6;
-const TIMEOUT_PACE: usize = 13;
+const RECOVERY_PACE: usize = 7;
+const TIMEOUT_PACE: usize = 16;
 
 /// Simulated microseconds after which a write is overdue, and after which a recovery is no longer expected.
 const OVERDUE: u64 = 150_000;

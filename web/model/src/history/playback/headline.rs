@@ -74,7 +74,7 @@ fn of_write(t: &Texts, step: WriteStep, transaction: &Transaction, event: &Trace
 }
 
 fn of_failover(t: &Texts, step: FailoverStep, wave: &Wave, of_event: Caption) -> Caption {
-    let all_or_one = |all, one| if wave.is_in_new_epoch { all } else { one };
+    let all_or_one = |all, one| if wave.new_epoch.is_some() { all } else { one };
     let (text, why) = match step {
         FailoverStep::FirstVotes => (Key::WaveFirstVotes, of_event.text),
         FailoverStep::BetterVotes => (Key::WaveBetterVotes, t.t(Key::RulesElection2)),
@@ -86,7 +86,14 @@ fn of_failover(t: &Texts, step: FailoverStep, wave: &Wave, of_event: Caption) ->
         FailoverStep::Sync(Repair::Truncate) => (Key::WaveTruncate, of_event.why),
         FailoverStep::Sync(Repair::Replace) => (Key::WaveReplace, of_event.why),
         FailoverStep::Stored => (all_or_one(Key::WaveStored, Key::WaveStoredOne), t.t(Key::RulesRecovery4)),
-        FailoverStep::Serving => (all_or_one(Key::WaveServing, Key::WaveServingOne), String::new()),
+        FailoverStep::Serving => match wave.new_epoch {
+            // This one stays while the ensemble rests.
+            Some((epoch, leader)) => {
+                let text = t.fill(Key::WaveServing, &[("s", &leader), ("epoch", &epoch)]);
+                return Caption { text, why: String::new() };
+            }
+            None => (Key::WaveServingOne, String::new()),
+        },
         FailoverStep::Elected | FailoverStep::NewEpoch | FailoverStep::Established => return of_event,
     };
 

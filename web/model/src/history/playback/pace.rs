@@ -4,6 +4,7 @@
 //! move evenly for just that long. If there are too many waves, the least important ones pass in fast forward.
 
 use crate::history::ahead::Ahead;
+use crate::history::importance::importance;
 use crate::history::playback::headline::{self, Themes};
 use crate::history::timeline::Timeline;
 use crate::history::waves::Wave;
@@ -279,7 +280,8 @@ impl Preview {
     fn ranking(&self) -> Vec<usize> {
         let weight = |index: &usize| self.waves[*index].wave.weight();
         let all = 0..self.waves.len();
-        let decisive = if self.limit.is_some() { all.clone().max_by_key(weight) } else { all.clone().next_back() };
+        let rank = |index: &usize| (weight(index), importance(&self.waves[*index].wave.event));
+        let decisive = if self.limit.is_some() { all.clone().max_by_key(rank) } else { all.clone().next_back() };
 
         let mut ranking: Vec<usize> = all.collect();
         order::sort_by_key(&mut ranking, |index| (Some(*index) != decisive, Reverse(weight(index))));
