@@ -1,5 +1,5 @@
 use crate::action::view_options::ViewAction;
-use crate::action::{Action, Highlight, View};
+use crate::action::{Action, Highlight, Parts, View};
 use crate::drawing::check;
 use crate::handout;
 use crate::history::run_until::Goal;
@@ -127,6 +127,19 @@ fn links_and_saved_runs_keep_the_pictures() {
 }
 
 #[test]
+fn parts_hold_until_a_passage_names_others_or_another_run_begins() {
+    let mut state = open(r#"{"view": "stage", "parts": ["logs"]}"#, r#"{"parts": []}"#);
+    let logs = Parts { logs: true, ..Parts::NONE };
+    for parts in [logs, logs, Parts::NONE] {
+        state.finish_passage();
+        assert_eq!((state.view_options.parts, &state.notice), (parts, &None));
+    }
+
+    state.act(Action::Leave);
+    assert_eq!(state.view_options.parts, Parts::ALL);
+}
+
+#[test]
 fn a_wrong_picture_is_refused_with_its_step_and_a_remedy() {
     for (show, expected) in [
         (r#"{"view": "forest"}"#, r#""forest". Use one of these: servers, tree, logs"#),
@@ -135,7 +148,9 @@ fn a_wrong_picture_is_refused_with_its_step_and_a_remedy() {
         (r#"{"highlight": ["/a/"]}"#, "can't be highlighted"),
         (r#"{"highlight": ["4294967295:1", "1:x"]}"#, r#""1:x" can't be highlighted"#),
         (r#"{"highlight": [[]]}"#, "can't be highlighted"),
-        (r#"{"highlight": "3"}"#, "a list"),
+        (r#"{"highlight": "3"}"#, "the lists"),
+        (r#"{"parts": "logs"}"#, "the lists"),
+        (r#"{"parts": ["logs", "tree"]}"#, r#"no part "tree". Use any of these: phases, logs, znodes"#),
         (r#"{"veiw": "tree"}"#, r#"can't contain "veiw""#),
         (r#""tree""#, "It takes “view”"),
     ] {
