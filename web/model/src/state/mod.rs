@@ -63,6 +63,8 @@ mod live_tests;
 #[cfg(test)]
 mod memory_limit_tests;
 #[cfg(test)]
+mod menu_tests;
+#[cfg(test)]
 mod narration_tests;
 #[cfg(test)]
 mod navigation_tests;

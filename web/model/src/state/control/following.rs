@@ -120,6 +120,10 @@ impl State {
 
     /// With reduced motion, a message arrives without travelling. Returns whether the run has moved.
     pub fn skip_travel(&mut self) -> bool {
+        if self.waits_for_menu() {
+            return false;
+        }
+
         let before = self.timeline().moment();
         let has_stopped = self.complete_stride();
         self.move_following(|following, playback, viewpoint| Some(following.skip_travel(playback, viewpoint)));

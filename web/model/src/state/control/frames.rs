@@ -55,6 +55,9 @@ impl State {
         if self.playback.settle_slider(seconds) {
             return true;
         }
+        if self.waits_for_menu() {
+            return false;
+        }
         if self.is_following() {
             return self.move_following(|following, playback, viewpoint| following.frame(playback, viewpoint, seconds));
         }

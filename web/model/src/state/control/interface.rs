@@ -18,6 +18,9 @@ impl State {
         if let Some(Target::Server(id)) = target {
             self.selected = id;
         }
+        if let Some(Target::Message(id)) = target {
+            self.move_following(|following, playback, _| following.take_back(&mut playback.timeline, id));
+        }
         if target.is_some() {
             self.wait_for_moves();
         }
@@ -35,6 +38,12 @@ impl State {
         } else if let Some(choice) = self.way_back() {
             self.choose_view(choice);
         }
+    }
+
+    /// A followed message travels in a paused run too, but not while somebody chooses from the menu of a message.
+    pub(super) fn waits_for_menu(&self) -> bool {
+        let has_menu = self.view().flights.iter().any(|flight| self.menu == Some(Target::Message(flight.id)));
+        has_menu && self.is_following() && !self.playback.player.is_playing()
     }
 
     pub(super) fn set_dialog(&mut self, dialog: Option<Dialog>) {

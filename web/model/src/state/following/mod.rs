@@ -188,6 +188,15 @@ impl Following {
         effects
     }
 
+    /// Goes back to before the arrival of this message, if it is shown as arrived. Then it can still be dropped.
+    pub(super) fn take_back(&mut self, timeline: &mut Timeline, message: u64) -> Option<Vec<Effect>> {
+        let shown = self.shown.take_if(|shown| {
+            let has_arrived = shown.progress == Presentation::Done && shown.harm().is_none();
+            has_arrived && shown.followed.reaction.message().is_some_and(|sent| sent.id == message)
+        })?;
+        Some(self.show_before(timeline, shown.followed, Presentation::Travelling(1.0)))
+    }
+
     fn show_before(&mut self, timeline: &mut Timeline, followed: Followed, progress: Presentation) -> Vec<Effect> {
         timeline.seek(followed.reaction.moment.saturating_sub(1));
         self.present(timeline, Shown::new(followed, progress))
