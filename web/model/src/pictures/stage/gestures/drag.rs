@@ -1,7 +1,7 @@
 //! A server or a client in the hand, and what happens where it is dropped. Constants are in type sizes.
 
 use super::moves::{self, MovableClient};
-use super::{ground, servers, side};
+use super::{servers, side};
 use crate::action::Action;
 use crate::action::view_options::ViewAction;
 use crate::drawing::{Anchor, Group, point, text};
@@ -134,7 +134,7 @@ fn client_landing(layout: &Layout, client: MovableClient, at: Point) -> Landing<
 
 /// The servers of the island at a place, unless `own` is one of them. A hand may overshoot the outer edge.
 fn other_island_at(layout: &Layout, own: ServerId, at: Point) -> Option<&[ServerId]> {
-    let inside = ground(layout)?.grown(-layout.type_size).nearest(at);
+    let inside = layout.area.grown(-layout.type_size).nearest(at);
     let island = layout.islands.iter().find(|island| island.area.holds(inside) && !island.members.contains(&own))?;
     Some(&island.members)
 }

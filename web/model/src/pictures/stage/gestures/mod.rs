@@ -11,7 +11,7 @@ use super::Stage;
 use super::layout::Layout;
 use crate::action::Action;
 use crate::drawing::{Drawing, Group};
-use crate::geometry::{Area, Point};
+use crate::geometry::Point;
 use crate::texts::Texts;
 use drag::Piece;
 use moves::MovableClient;
@@ -20,6 +20,9 @@ use zebu_core::id::ServerId;
 
 /// Pixels. A shorter movement is a click or a tap.
 const SHORTEST: f64 = 12.0;
+
+/// Pixels around the room of the servers in which a stroke may begin too.
+const EDGE: f64 = 8.0;
 
 const MAX_LENGTH: usize = 1_000;
 
@@ -39,7 +42,7 @@ impl Gesture {
         let piece = match (drag::server_at(layout, at), drag::client_at(layout, at)) {
             (Some(server), _) => Some(Piece::Server(server)),
             (None, Some(id)) => Some(Piece::Client(*clients.iter().find(|client| client.id == id)?)),
-            (None, None) if stage.has_controls && ground(layout)?.grown(layout.type_size).holds(at) => None,
+            (None, None) if stage.has_controls && layout.area.grown(EDGE).holds(at) => None,
             (None, None) => return None,
         };
         Some(Gesture { piece, points: vec![at] })
@@ -78,16 +81,6 @@ impl Gesture {
         }
         Drawing { size: stage.layout.size, root: Rc::new(root) }
     }
-}
-
-/// The part of the picture that has the islands.
-fn ground(layout: &Layout) -> Option<Area> {
-    layout.islands.iter().map(|island| island.area).reduce(|a, b| Area {
-        left: a.left.min(b.left),
-        top: a.top.min(b.top),
-        right: a.right.max(b.right),
-        bottom: a.bottom.max(b.bottom),
-    })
 }
 
 fn servers(layout: &Layout) -> Vec<ServerId> {

@@ -1,4 +1,5 @@
 use super::*;
+use crate::action::TreeAction;
 use crate::drawing::check::words;
 use crate::drawing::point;
 use crate::pictures::stage::layout::LayoutCache;
@@ -142,4 +143,21 @@ fn dragging_a_client_that_cannot_move_cuts_no_link() {
 
     let target = centre(&state, 3).towards(centre(&state, 5), 0.4);
     assert_eq!(drag_client(&mut state, target), []);
+}
+
+#[test]
+fn no_gesture_begins_over_the_logs_or_the_tree() {
+    let mut state = elected("servers=5");
+    let root = TreeAction::Open(Some((ServerId(5), "/".into()))).into();
+
+    for (width, height) in [(1280.0, 520.0), (390.0, 700.0)] {
+        state.reduce(Action::Resize(width, height));
+        let stage = stage(&state);
+        let znode = stage.drawing.place_of(&root).unwrap();
+        let logs = znode.moved(0.0, -height / 4.0);
+
+        for at in [znode, logs] {
+            assert_eq!(Gesture::begin(&stage, &[], at), None, "{at:?} of {width}×{height}");
+        }
+    }
 }
