@@ -21,10 +21,6 @@ const PICTURES = {
   'partition-light': () => passageEnd({ lesson: 'leader-in-minority', passage: 5 }),
   'partition-zh': () => passageEnd({ lesson: 'leader-in-minority', passage: 5, locale: 'zh-CN' }),
   'partition-phone': () => passageEnd({ lesson: 'leader-in-minority', passage: 5, viewport: { width: 390, height: 844 } }),
-  'tree-light': () => passageEnd({ lesson: 'lock-queue', passage: 4 }),
-  'logs-light': () => passageEnd({ lesson: 'old-leader-truncated', passage: 3 }),
-  'votes-stage': () => passageEnd({ lesson: 'epoch-beats-zxid', passage: 3, classroom: true }),
-  'space-time-dark': () => passageEnd({ lesson: 'members-change', passage: 1, view: 'space-time', colorScheme: 'dark' }),
   'compare-light': comparison,
   'first-screen': () => firstScreen('en-GB'),
   'first-screen-zh': () => firstScreen('zh-CN'),
@@ -47,7 +43,7 @@ try {
   await host.close();
 }
 
-async function passageEnd({ lesson, passage, view, classroom, ...options }) {
+async function passageEnd({ lesson, passage, ...options }) {
   const page = await newPage(browser, { viewport: SCREEN, synchronous: true, ...options });
   const lab = new Lab(page.context(), page);
   await page.goto(`${host.url}#/s/${lesson}?paused`);
@@ -55,9 +51,7 @@ async function passageEnd({ lesson, passage, view, classroom, ...options }) {
   await standStill(page);
   await lab.arrived();
 
-  if (classroom) await lab.key('s');
   await finishPassage(lab, lesson, passage);
-  if (view) await lab.view(view);
   await standStill(page);
   return take(page);
 }
