@@ -20,8 +20,8 @@ test('a message travels before it changes anything, and then its rule is marked'
   await lab.page.evaluate(() => {
     window.seen = [];
     const look = () => {
-      const message = document.querySelector('.follow-message:not(.is-receded)');
-      if (message) window.seen.push([Math.round(message.getBoundingClientRect().y), Boolean(document.querySelector('.follow-rule.decides'))]);
+      const message = document.querySelector('.packet:not(.is-receded) .packet-sign')?.getBoundingClientRect();
+      if (message) window.seen.push([`${Math.round(message.x)} ${Math.round(message.y)}`, Boolean(document.querySelector('.follow-rule.decides'))]);
       requestAnimationFrame(look);
     };
     look();
@@ -37,7 +37,7 @@ test('with reduced motion, one press shows the message, its way and its rule', a
   const lab = await fresh(on, { hash: '#/s/one-write?paused', reducedMotion: 'reduce', colorScheme: 'dark' });
   await lab.key('PageDown');
 
-  for (const part of ['.follow-message', '.follow-way', '.follow-rule.decides']) assert.ok(await lab.page.locator(part).count(), part);
+  for (const part of ['.packet', '.packet-trail', '.follow-rule.decides']) assert.ok(await lab.page.locator(part).count(), part);
   assert.notEqual(await lab.text('why'), '');
   await assertAccessible(lab);
 });
@@ -77,10 +77,30 @@ test('on a phone, the choices can be touched, and a reload gives the same decisi
 test('in free mode, a student takes the place of a server after a fault', async () => {
   const lab = await fresh(on, { hash: ELECTED, reducedMotion: 'reduce' });
   await lab.press('Stop server 5');
+  await lab.tools();
   await lab.press('Follow a message');
+  await lab.tools();
   await lab.page.getByRole('combobox', { name: 'Your turn' }).selectOption('1');
 
   assert.match(await toDecision(lab), /You vote for server 1/);
+});
+
+test('a click on an entry follows it from the request to the answer, and then the rules go', async () => {
+  const lab = await fresh(on, { hash: ELECTED, reducedMotion: 'reduce' });
+  await lab.press('Write a value');
+  await lab.press('Write');
+  await lab.pressOften('Step', 6);
+  await lab.page.getByRole('button', { name: /^Follow entry .*=/ }).click();
+  await lab.page.locator('.follow-rules').waitFor();
+
+  const story = [];
+  while (story.length < 40 && (await lab.page.locator('.follow-rules').count())) {
+    story.push(await lab.text('caption'));
+    await lab.key('PageDown');
+  }
+  assert.match(story[0], /Client A sends “create/);
+  assert.match(story.slice(-5).join(), /answers client A/);
+  assert.equal(await lab.page.locator('.follow-rules').count(), 0);
 });
 
 test('from the first screen, a remote goes through the whole path of 10 minutes', async () => {
