@@ -20,7 +20,7 @@ test('a message travels before it changes anything, and then its rule is marked'
   await lab.page.evaluate(() => {
     window.seen = [];
     const look = () => {
-      const message = document.querySelector('.packet:not(.is-receded) .packet-sign')?.getBoundingClientRect();
+      const message = document.querySelector('.packet:not(.is-receded) .packet-tip')?.getBoundingClientRect();
       if (message) window.seen.push([`${Math.round(message.x)} ${Math.round(message.y)}`, Boolean(document.querySelector('.follow-rule.decides'))]);
       requestAnimationFrame(look);
     };
