@@ -44,7 +44,7 @@ use zebu_lab_model::frames::schedule::{Part, RenderSchedule};
 use zebu_lab_model::lessons::progress::ANSWERS;
 use zebu_lab_model::lessons::scenarios;
 use zebu_lab_model::pictures::stage::Stage as StageModel;
-use zebu_lab_model::pictures::stage::layout::LayoutCache;
+use zebu_lab_model::pictures::stage::placement::LayoutCache;
 use zebu_lab_model::route::embed;
 use zebu_lab_model::sharing::export;
 use zebu_lab_model::state::lesson_text::ScenarioText;

@@ -21,7 +21,7 @@ use zebu_lab_model::geometry::Point;
 use zebu_lab_model::live::knowledge;
 use zebu_lab_model::pictures::legend::Legend as LegendModel;
 use zebu_lab_model::pictures::spacetime::{Diagram, TEXT};
-use zebu_lab_model::pictures::stage::layout::LayoutCache;
+use zebu_lab_model::pictures::stage::placement::LayoutCache;
 use zebu_lab_model::pictures::stage::traffic::Playhead;
 use zebu_lab_model::pictures::stage::{Marks, Stage as StageModel, home, seat, subject};
 use zebu_lab_model::state::State;

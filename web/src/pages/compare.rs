@@ -20,7 +20,7 @@ use zebu_lab_model::action::Parts;
 use zebu_lab_model::action::view_options::{ViewAction, ViewOptions};
 use zebu_lab_model::action::{Action, Dialog, Highlight};
 use zebu_lab_model::compare::{Comparison, Pane, RunStatus};
-use zebu_lab_model::pictures::stage::layout::LayoutCache;
+use zebu_lab_model::pictures::stage::placement::LayoutCache;
 use zebu_lab_model::pictures::stage::traffic::Playhead;
 use zebu_lab_model::pictures::stage::{Marks, Stage as StageModel};
 use zebu_lab_model::pictures::{CLASS_TYPE, SMALL_TYPE, Scene};

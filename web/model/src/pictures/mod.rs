@@ -5,6 +5,7 @@ pub mod bands;
 pub mod colours;
 mod diagrams;
 
+pub mod islands;
 pub mod legend;
 
 pub mod quorum_rule;

@@ -4,7 +4,7 @@ use super::Onward;
 use crate::action::{Action, TimeAction, View};
 use crate::drawing::{Group, check, glide};
 use crate::pictures::Scene;
-use crate::pictures::stage::layout::LayoutCache;
+use crate::pictures::stage::placement::LayoutCache;
 use crate::pictures::stage::{Marks, Stage};
 use crate::state::State;
 use crate::texts::Lang;

@@ -2,8 +2,9 @@
 
 use crate::action::{Action, TimeAction};
 use crate::forms::znode::senders;
+use crate::pictures::islands;
 use crate::pictures::stage::gestures::moves;
-use crate::pictures::stage::{home, islands};
+use crate::pictures::stage::home;
 use crate::state::State;
 use crate::state::welcome::ZNODE;
 use zebu_core::id::ServerId;

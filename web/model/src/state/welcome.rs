@@ -2,7 +2,7 @@
 
 use crate::action::{Action, Highlight};
 use crate::history::timeline::Timeline;
-use crate::pictures::stage::islands;
+use crate::pictures::islands;
 use crate::state::playback::Playback;
 use crate::texts::{Key, Texts, capital};
 use zebu_core::id::{Epoch, ServerId};

@@ -7,7 +7,7 @@ use crate::drawing::{Anchor, Group, parts, point};
 use crate::geometry::{Area, Point};
 use crate::pictures::Scene;
 use crate::pictures::colours::epoch_class;
-use crate::pictures::stage::islands::{self, is_voter};
+use crate::pictures::islands::{self, is_voter};
 use crate::texts::Key;
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;

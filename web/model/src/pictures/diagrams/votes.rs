@@ -6,7 +6,7 @@ use crate::action::View;
 use crate::drawing::{Anchor, Group, text};
 use crate::geometry::Area;
 use crate::pictures::Scene;
-use crate::pictures::stage::islands::is_voter;
+use crate::pictures::islands::is_voter;
 use crate::pictures::vote_board::Board;
 use crate::texts::Key;
 use zebu_core::id::ServerId;

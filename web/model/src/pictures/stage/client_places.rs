@@ -1,6 +1,6 @@
 //! Where the clients stand: near their servers, and outside the ring. Constants are in type sizes.
 
-use super::layout::{IslandPlace, Layout, Seat};
+use super::layout::{ClientPlace, IslandPlace, Layout, Seat};
 use crate::drawing::point;
 use crate::geometry::{Area, Point, Taken};
 use zebu_core::sim::command::ClientId;
@@ -16,16 +16,6 @@ const FEW_CLIENTS: usize = 6;
 /// What a place costs, compared with a type size of distance: on a link, and behind another server.
 const ON_LINK: f64 = 30.0;
 const BEHIND: f64 = 40.0;
-
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct ClientPlace {
-    pub id: ClientId,
-    pub area: Area,
-    /// The centre of its disc.
-    pub at: Point,
-    /// The room for its request and result.
-    pub words: Option<Area>,
-}
 
 impl Layout {
     /// Returns how many clients have words, and are in nobody's way.

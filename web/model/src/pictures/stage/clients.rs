@@ -1,6 +1,6 @@
 //! The clients, each beside its server, with its last request and what became of it.
 
-use super::client_places::ClientPlace;
+use super::layout::ClientPlace;
 use super::layout::Seat;
 use super::{Canvas, home};
 use crate::action::{Action, Target};

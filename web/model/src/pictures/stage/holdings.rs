@@ -138,7 +138,8 @@ impl Canvas<'_> {
                 leader.protocol.is_some() || leader.log.first().is_some_and(|first| first.zxid <= cell.zxid);
             leader.epoch > cell.zxid.epoch() && would_list_it && find(leader, cell.zxid).is_none()
         };
-        let mut leaders = self.scene.view.servers.iter().filter(|leader| super::islands::is_established(leader));
+        let mut leaders =
+            self.scene.view.servers.iter().filter(|leader| crate::pictures::islands::is_established(leader));
         // The logs of busy real servers are reported with gaps.
         self.scene.mirror.is_none() && leaders.any(lacks_it)
     }

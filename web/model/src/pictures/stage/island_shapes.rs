@@ -1,7 +1,6 @@
 //! Draws the islands, their titles and the borders between them.
 
 use super::Canvas;
-use super::islands::{self, Island};
 use super::layout::{CHANNEL, IslandPlace, TITLE};
 use crate::action::{Action, View};
 use crate::drawing::glide::AT_ONCE;
@@ -10,6 +9,7 @@ use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::{Area, Point};
 use crate::live::knowledge;
 use crate::pictures::colours::epoch_class;
+use crate::pictures::islands::{self, Island};
 use crate::texts::Key;
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::protocol_event::ProtocolEvent;

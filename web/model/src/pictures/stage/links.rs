@@ -1,11 +1,11 @@
 //! The links within each island. Idle ones are faint; cut and slow ones are marked and named.
 
 use super::Canvas;
-use super::islands::is_cut;
 use crate::action::{Action, Target};
 use crate::drawing::{Anchor, Group, parts, text};
 use crate::geometry::{Area, LINE, Point};
 use crate::pictures::colours::epoch_class;
+use crate::pictures::islands::is_cut;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::fault::UnsteadyLink;

@@ -2,13 +2,13 @@
 
 use super::Canvas;
 use super::holdings::has_decided;
-use super::islands::{Island, is_established};
 use crate::drawing::glide::AT_ONCE;
 use crate::drawing::{Anchor, Group, text};
 use crate::follow::rules::Topic;
 use crate::geometry::{Area, Point};
 use crate::history::event_index::Entry;
 use crate::pictures::diagrams::events;
+use crate::pictures::islands::{Island, is_established};
 use crate::pictures::timer_arc;
 use crate::texts::Key;
 use zebu_core::id::ServerId;

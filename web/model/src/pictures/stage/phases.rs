@@ -1,9 +1,9 @@
 //! The strip of phases, with the one that the ensemble is in.
 
 use super::Canvas;
-use super::islands::Island;
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::{Area, Point};
+use crate::pictures::islands::Island;
 use crate::texts::Key;
 use zebu_core::protocol_event::PhaseName;
 use zebu_core::sim::spec::Protocol;

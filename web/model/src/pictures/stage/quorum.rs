@@ -1,7 +1,6 @@
 //! The counts: the votes or acknowledgements that have arrived, and how many are needed.
 
 use super::holdings::find;
-use super::islands::{Island, is_established};
 use super::{Canvas, LOOK_BACK};
 use crate::drawing::glide::AT_ONCE;
 use crate::drawing::{Anchor, Group, parts, point, text};
@@ -9,6 +8,7 @@ use crate::follow::Presentation;
 use crate::follow::reaction::Consequence;
 use crate::geometry::Area;
 use crate::pictures::colours::epoch_class;
+use crate::pictures::islands::{Island, is_established};
 use crate::pictures::quorum_rule::QuorumRule;
 use crate::texts::Key;
 use crate::texts::protocols;

@@ -1,7 +1,6 @@
 //! A server: a disc with its number, its role and its timer. The role is also an outline, so nothing depends on colour.
 
 use super::Canvas;
-use super::islands::{Island, is_established};
 use super::layout::{CLEARANCE, CROWN, Detail};
 use super::regions::Regions;
 use super::site_plan::ROW;
@@ -13,6 +12,7 @@ use crate::geometry::{Area, Point};
 use crate::live::knowledge;
 use crate::pictures::colours::{candidate_class, epoch_class};
 use crate::pictures::diagrams::logs::grid;
+use crate::pictures::islands::{Island, is_established};
 use crate::pictures::{Scene, timer_arc};
 use crate::texts::captions::phase_key;
 use crate::texts::states::{state_key, state_word};

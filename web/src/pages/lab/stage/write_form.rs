@@ -9,7 +9,7 @@ use zebu_core::sim::command::ClientId;
 use zebu_core::typed::view::WorldView;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::forms::request::{is_running, next_value, read, write};
-use zebu_lab_model::pictures::stage::islands;
+use zebu_lab_model::pictures::islands;
 use zebu_lab_model::texts::{Key, Texts};
 
 #[derive(Properties, PartialEq)]

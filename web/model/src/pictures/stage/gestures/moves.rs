@@ -1,7 +1,8 @@
 //! The commands that bring a server or a client to another side. Dragging and the menus give the same ones.
 
 use crate::pictures::Scene;
-use crate::pictures::stage::{home, islands};
+use crate::pictures::islands;
+use crate::pictures::stage::home;
 use crate::texts::{Key, Texts};
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command, Operation};

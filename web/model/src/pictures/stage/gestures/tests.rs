@@ -2,7 +2,8 @@ use super::*;
 use crate::action::TreeAction;
 use crate::drawing::check::words;
 use crate::drawing::point;
-use crate::pictures::stage::layout::LayoutCache;
+use crate::pictures::islands;
+use crate::pictures::stage::placement::LayoutCache;
 use crate::pictures::stage::{self, Marks};
 use crate::state::State;
 use crate::texts::Lang;
@@ -32,7 +33,7 @@ fn elected(settings: &str) -> State {
 }
 
 fn islands(state: &State) -> Vec<Vec<i64>> {
-    stage::islands::of(state.view()).iter().map(|island| island.iter().map(|id| id.0).collect()).collect()
+    islands::of(state.view()).iter().map(|island| island.iter().map(|id| id.0).collect()).collect()
 }
 
 fn centre(state: &State, server: i64) -> Point {

@@ -6,14 +6,14 @@ mod sale;
 mod tests;
 
 use super::Stage;
-use super::islands::is_cut;
 use super::layout::{IslandPlace, Layout};
 use super::traffic::Traffic;
 use crate::action::{Action, Target, View};
 use crate::drawing::{Anchor, Drawing, Group, parts, point, text};
 use crate::geometry::{Area, Point};
 use crate::pictures::Scene;
-use crate::pictures::stage::client_places::ClientPlace;
+use crate::pictures::islands::is_cut;
+use crate::pictures::stage::layout::ClientPlace;
 use crate::texts::Key;
 use sale::Seat;
 use std::rc::Rc;

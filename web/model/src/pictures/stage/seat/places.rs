@@ -3,9 +3,10 @@
 use crate::drawing::point;
 use crate::geometry::Area;
 use crate::pictures::Scene;
-use crate::pictures::stage::client_places::ClientPlace;
+use crate::pictures::islands;
+use crate::pictures::stage::home;
+use crate::pictures::stage::layout::ClientPlace;
 use crate::pictures::stage::layout::{IslandPlace, Layout};
-use crate::pictures::stage::{home, islands};
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 

@@ -2,8 +2,8 @@
 
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::Area;
+use crate::pictures::islands::are_linked;
 use crate::pictures::stage::Canvas;
-use crate::pictures::stage::islands::are_linked;
 use crate::pictures::stage::site_plan::LEVEL;
 use crate::texts::{Key, Texts};
 use zebu_core::id::ServerId;

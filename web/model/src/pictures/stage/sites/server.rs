@@ -1,8 +1,8 @@
 //! What a deployed server says besides its role.
 
 use crate::drawing::text;
+use crate::pictures::islands::are_linked;
 use crate::pictures::stage::Canvas;
-use crate::pictures::stage::islands::are_linked;
 use crate::pictures::stage::server::Line;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
