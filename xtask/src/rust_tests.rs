@@ -29,7 +29,7 @@ const SLOW: [&str; 11] = [
     "every_lesson_is_silent_after_a_kill",
     "every_lesson_keeps_its_run_when_captions_are_added",
     "every_line_and_finding_has_its_words",
-    "headline_meter_and_cards_agree",
+    "headline_counts_and_picture_agree",
     "loses_a_write_with_few_faults",
 ];
 

@@ -26,8 +26,12 @@ pub struct Props {
 pub type SharedPlayhead = Rc<Cell<Playhead>>;
 
 impl Props {
-    fn playhead(&self) -> Option<Playhead> {
-        self.traffic.as_ref().filter(|(traffic, _)| !traffic.is_empty()).map(|(_, playhead)| playhead.get())
+    fn playhead(&self) -> Playhead {
+        self.traffic.as_ref().map(|(_, playhead)| playhead.get()).unwrap_or_default()
+    }
+
+    fn has_messages(&self) -> bool {
+        self.traffic.as_ref().is_some_and(|(traffic, _)| !traffic.is_empty())
     }
 
     fn target(&self) -> Rc<Group> {
@@ -42,7 +46,7 @@ pub struct Picture {
     shown: Rc<Group>,
     /// What it moves towards, and the instant of that.
     target: Rc<Group>,
-    playhead: Option<Playhead>,
+    playhead: Playhead,
     /// Runs only while something can move.
     frames: Option<FrameLoop>,
 }
@@ -52,15 +56,14 @@ impl Picture {
         !Rc::ptr_eq(&self.shown, &self.target)
     }
 
-    fn aim(&mut self, props: &Props) {
-        self.target = props.target();
-        self.playhead = props.playhead();
-    }
-
     fn advance(&mut self, ctx: &Context<Picture>, glides: bool, seconds: f64) {
-        self.shown = if glides { glide::advance(&self.shown, &self.target, seconds) } else { self.target.clone() };
+        let props = ctx.props();
+        let haste = props.traffic.as_ref().map_or(0.0, |(traffic, now)| traffic.haste(self.playhead, now.get()));
+        self.playhead = props.playhead();
+        self.shown =
+            if glides { glide::advance(&self.shown, &self.target, seconds, haste) } else { self.target.clone() };
 
-        if self.is_gliding() || self.playhead.is_some() {
+        if self.is_gliding() || props.has_messages() {
             self.frames.get_or_insert_with(|| FrameLoop::start(ctx.link().callback(|at| at)));
         } else {
             self.frames = None;
@@ -84,7 +87,7 @@ impl Component for Picture {
         let Props { drawing, glides, .. } = ctx.props();
         let is_same_picture = drawing.size == before.drawing.size && drawing.root.key == self.shown.key;
 
-        self.aim(ctx.props());
+        self.target = ctx.props().target();
         self.advance(ctx, *glides && is_same_picture, 0.0);
         true
     }
@@ -93,7 +96,7 @@ impl Component for Picture {
         let Some(frames) = &mut self.frames else { return false };
         let seconds = frames.next(at);
         if self.playhead != ctx.props().playhead() {
-            self.aim(ctx.props());
+            self.target = ctx.props().target();
         }
 
         let moves = self.is_gliding();

@@ -24,6 +24,14 @@ pub struct Journey {
     progress: f64,
 }
 
+impl Journey {
+    fn place(self, target: &Group, shown: &mut Group) {
+        shown.journey = Some(self);
+        shown.at = self.start.towards(target.at, eased(self.progress));
+        shown.opacity = target.opacity.max(1.0 - self.progress * self.progress);
+    }
+}
+
 impl From<Point> for Journey {
     fn from(start: Point) -> Journey {
         Journey { start, progress: 1.0 }
@@ -35,9 +43,10 @@ pub fn eased(share: f64) -> f64 {
     share * share * (3.0 - 2.0 * share)
 }
 
-/// What to show `seconds` later. The result is `target` itself once everything has arrived.
-pub fn advance(shown: &Rc<Group>, target: &Rc<Group>, seconds: f64) -> Rc<Group> {
-    Advance { share: seconds / (seconds + INERTIA), fade: seconds / FADE, travel: seconds / TRAVEL }
+/// What to show `seconds` later. The result is `target` itself once everything has arrived. Journeys cover at least the share
+/// `haste` of their time, so that a fast run doesn't get ahead of them.
+pub fn advance(shown: &Rc<Group>, target: &Rc<Group>, seconds: f64, haste: f64) -> Rc<Group> {
+    Advance { share: seconds / (seconds + INERTIA), fade: seconds / FADE, travel: haste.max(seconds / TRAVEL) }
         .group(shown, target)
 }
 
@@ -64,7 +73,7 @@ impl Advance {
         next.at = self.point(shown.at, target.at);
         next.opacity = (shown.opacity + self.fade).min(target.opacity);
         if let Some(journey) = shown.journey.filter(|journey| journey.progress < 1.0) {
-            self.travel(journey, target, &mut next);
+            Journey { progress: (journey.progress + self.travel).min(1.0), ..journey }.place(target, &mut next);
         }
         if shown.shapes.len() == next.shapes.len() {
             shown.shapes.iter().zip(&mut next.shapes).for_each(|(from, to)| self.shape(from, to));
@@ -88,18 +97,11 @@ impl Advance {
     fn appearing(&self, target: &Rc<Group>) -> Rc<Group> {
         let mut first = Group::clone(target);
         match target.journey {
-            Some(journey) => self.travel(Journey { progress: 0.0, ..journey }, target, &mut first),
+            Some(journey) => Journey { progress: 0.0, ..journey }.place(target, &mut first),
             None if fades(target) => first.opacity = self.fade.min(target.opacity),
             None => {}
         }
         Rc::new(first)
-    }
-
-    fn travel(&self, journey: Journey, target: &Group, next: &mut Group) {
-        let progress = (journey.progress + self.travel).min(1.0);
-        next.journey = Some(Journey { progress, ..journey });
-        next.at = journey.start.towards(target.at, eased(progress));
-        next.opacity = target.opacity.max(1.0 - progress * progress);
     }
 
     fn shape(&self, from: &Shape, to: &mut Shape) {
@@ -146,10 +148,10 @@ mod tests {
         root.add(Group::new("token", "").at(point(700.0, 0.0)).coming_from(Some(point(100.0, 0.0))));
         let target = Rc::new(root);
 
-        let mut shown = advance(&picture(&[]), &target, 0.0);
+        let mut shown = advance(&picture(&[]), &target, 0.0, 0.0);
         assert_eq!((shown.groups[0].at.x, shown.groups[0].opacity), (100.0, 1.0));
         for _ in 0..60 {
-            let next = advance(&shown, &target, 1.0 / 60.0);
+            let next = advance(&shown, &target, 1.0 / 60.0, 0.0);
             assert!((0.0..25.0).contains(&(next.groups[0].at.x - shown.groups[0].at.x)));
             shown = next;
         }
@@ -159,12 +161,12 @@ mod tests {
     #[test]
     fn groups_move_appear_and_disappear_within_a_second() {
         let target = picture(&[("stays", 900.0), ("comes", 50.0)]);
-        let mut shown = advance(&picture(&[("goes", 0.0), ("stays", 0.0)]), &target, 1.0 / 60.0);
+        let mut shown = advance(&picture(&[("goes", 0.0), ("stays", 0.0)]), &target, 1.0 / 60.0, 0.0);
         let [goes, stays, comes] = &shown.groups[..] else { panic!("{shown:?}") };
         assert!(goes.opacity < 1.0 && comes.opacity < 0.1 && (1.0..450.0).contains(&stays.at.x));
 
         for _ in 0..59 {
-            shown = advance(&shown, &target, 1.0 / 60.0);
+            shown = advance(&shown, &target, 1.0 / 60.0, 0.0);
         }
         assert!(Rc::ptr_eq(&shown, &target));
     }

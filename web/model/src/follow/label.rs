@@ -74,7 +74,7 @@ impl Wording<'_> {
             Subject::Entry(_, transaction) => self.entry(transaction),
             Subject::Epoch(_) => self.number(message),
             Subject::Proposal { value, .. } => value.clone(),
-            other => messages::brief_subject(self.texts, other, false),
+            other => messages::brief_subject(self.texts, other),
         }
     }
 }

@@ -2,8 +2,14 @@
 
 use super::wave_tests::{ask, with_client};
 use crate::action::Action;
+use crate::drawing::{Drawing, Group, check, glide, overlap};
+use crate::pictures::SMALL_TYPE;
+use crate::pictures::stage::placement::LayoutCache;
+use crate::pictures::stage::traffic::Playhead;
+use crate::pictures::stage::{Marks, Stage};
 use crate::state::{State, welcome};
 use crate::texts::Lang;
+use std::rc::Rc;
 use zebu_core::collections::BTreeSet;
 use zebu_core::id::ServerId;
 use zebu_core::rng::Rng;
@@ -99,6 +105,66 @@ fn judged_frame(state: &mut State) -> Option<&'static str> {
     Some(known)
 }
 
+/// The picture from frame to frame, as the page moves it.
+#[derive(Default)]
+struct Screen {
+    cache: LayoutCache,
+    stage: Option<(Rc<WorldView>, Stage)>,
+    shown: Option<(Rc<Group>, Playhead)>,
+}
+
+impl Screen {
+    fn draw(&mut self, state: &State) -> Drawing {
+        self.stage.take_if(|(view, _)| !Rc::ptr_eq(view, state.view()));
+        let (_, stage) = self.stage.get_or_insert_with(|| {
+            let stage = Stage::new(&state.scene(), Marks::default(), &mut self.cache);
+            assert_eq!(
+                check::faults(&stage.drawing, SMALL_TYPE),
+                [""; 0],
+                "{:?} {}",
+                state.size,
+                state.location().address()
+            );
+            (state.view().clone(), stage)
+        });
+
+        let playhead = Playhead { now: state.player().head(), is_reduced: false };
+        let mut frame = stage.traffic.over(&stage.drawing.root, playhead);
+        if let Some((shown, before)) = &self.shown {
+            frame = glide::advance(shown, &frame, 0.1, stage.traffic.haste(*before, playhead));
+        }
+        self.shown = Some((frame.clone(), playhead));
+        Drawing { size: stage.drawing.size, root: overlap::resolve(&frame) }
+    }
+
+    fn judge(&mut self, state: &State, headline: Option<&str>) {
+        let frame = self.draw(state);
+        let words = check::words(&frame);
+        let place = || format!("{headline:?} above {words} at {:?} {}", state.size, state.location().address());
+        assert!(!check::faults(&frame, SMALL_TYPE).iter().any(|fault| fault.contains("overlaps")), "{}", place());
+
+        // A count names its write, and is that of a leader at this very moment.
+        for line in words.split('|').filter(|line| line.starts_with("/x=")) {
+            let count = Claim { words: line, view: state.view() };
+            if line.contains("needed ACKs") {
+                assert_eq!(count.acks(), Some(count.number(0) as usize), "{}", place());
+            } else if line.contains("is committed") {
+                assert!(count.copies(|cell| cell.committed) > 0 && count.acks().is_none(), "{}", place());
+            }
+        }
+
+        let seen = match headline {
+            Some("is down") => "stopped",
+            Some("wins the election" | "proposes epoch") => "elected",
+            Some("accepts writes") => "leader",
+            Some("The leader proposes" | "Followers store") => "ACK",
+            _ => return,
+        };
+        let still = check::words(&self.stage.as_ref().unwrap().1.drawing);
+        assert!(still.contains(seen), "{}", place());
+    }
+}
+
 fn disturb(state: &mut State, dice: &mut Rng, value: usize) {
     let any = ServerId(dice.between(1, 5).cast_signed());
     let leader = state.playback.leader().map_or(any, |leader| leader.id);
@@ -115,18 +181,25 @@ fn disturb(state: &mut State, dice: &mut Rng, value: usize) {
 }
 
 #[test]
-fn the_headline_is_true_in_every_frame_of_runs_with_faults() {
+fn headline_counts_and_picture_agree_in_every_frame_of_runs_with_faults() {
     let mut judged = BTreeSet::new();
     for seed in 1..=10 {
         for (speed, most_frames) in [(0, 350), (6, 12)] {
             let mut state = with_client(&format!("seed={seed}"));
             let mut dice = Rng::new(seed);
+            let mut screen = Screen::default();
+            let (width, height) = [(1280.0, 533.0), (390.0, 580.0), (1920.0, 860.0)][seed as usize % 3];
+            state.act(Action::Resize(width, height));
             state.act(Action::Faster(speed));
             state.act(Action::Play);
 
             for round in 0..10 {
                 disturb(&mut state, &mut dice, round);
-                judged.extend((0..dice.between(1, most_frames)).filter_map(|_| judged_frame(&mut state)));
+                for _ in 0..dice.between(1, most_frames) {
+                    let known = judged_frame(&mut state);
+                    screen.judge(&state, known);
+                    judged.extend(known);
+                }
             }
         }
     }

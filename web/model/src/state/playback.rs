@@ -159,7 +159,7 @@ impl Playback {
         self.digest = if moving { None } else { Some(self.timeline.digest()) };
     }
 
-    pub(super) fn refresh_flights(&mut self) {
+    fn refresh_flights(&mut self) {
         // After a jump, the same number may mean another message.
         let known = if self.jumped { Vec::new() } else { std::mem::take(&mut self.in_flight) };
         self.in_flight = self.timeline.world().flights_from(known);
@@ -168,11 +168,6 @@ impl Playback {
         if self.deployment().is_some() && self.player.is_playing() && self.player.speed() > SLOW_MOTION {
             self.in_flight.retain(|flight| !flight.message.is_heartbeat && !is_routine_message(flight.message.kind));
         }
-    }
-
-    /// Messages in transit at this moment.
-    pub fn in_flight(&self) -> &[Flight] {
-        &self.in_flight
     }
 
     /// Whether somebody drags the slider of the timeline.

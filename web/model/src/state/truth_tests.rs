@@ -58,7 +58,7 @@ fn numbers_after(text: &str, before: &str) -> Option<Vec<usize>> {
 }
 
 #[test]
-fn headline_meter_and_cards_agree_at_every_event_of_runs_with_faults() {
+fn headline_counts_and_picture_agree_at_every_event_of_runs_with_faults() {
     let mut compared = 0;
     for seed in 1..=10 {
         let (mut state, mut dice) = (State::at(&format!("#/?seed={seed}&v=4&paused")), Rng::new(seed));
@@ -148,18 +148,16 @@ fn no_link_runs_behind_a_server() {
 }
 
 #[test]
-fn on_a_phone_the_cards_show_their_logs_or_else_the_open_write() {
-    let phone = |state: &State| {
-        let marks = Marks { has_controls: true, is_scripted: true, ..Marks::default() };
-        check::words(
-            &Stage::new(&Scene { size: (390.0, 400.0), ..state.scene() }, marks, &mut LayoutCache::default()).drawing,
-        )
-    };
-    assert_eq!(phone(&State::at("#/s/leader-crash?paused")).matches("|log|").count(), 5);
-
+fn a_phone_shows_the_logs_or_else_the_open_write_at_each_server() {
     let mut state = State::at_start_of("leader-in-minority", Lang::En);
     (0..2).for_each(|_| assert!(state.finish_passage()));
-    assert_eq!(phone(&state).matches("logged /x=A").count(), 2, "{}", phone(&state));
+
+    for (height, words) in [(580.0, "|on disk"), (330.0, "logged /x=A")] {
+        let marks = Marks { has_controls: true, is_scripted: true, ..Marks::default() };
+        let stage = Stage::new(&Scene { size: (390.0, height), ..state.scene() }, marks, &mut LayoutCache::default());
+        let shown = check::words(&stage.drawing);
+        assert_eq!(shown.matches(words).count(), 2, "{shown}");
+    }
 }
 
 #[test]
@@ -172,7 +170,10 @@ fn the_epoch_has_one_name_at_a_time_while_islands_change() {
     state.act(Action::Partition("1,2,3 | 4,5".into()));
     let before = state.scene().draw(View::Stage).root;
     state.act(Action::Command(Command::HealAll));
-    assert_eq!((names(&before), names(&glide::advance(&before, &state.scene().draw(View::Stage).root, 0.02))), (2, 1));
+    assert_eq!(
+        (names(&before), names(&glide::advance(&before, &state.scene().draw(View::Stage).root, 0.02, 0.0))),
+        (2, 1)
+    );
 }
 
 #[test]

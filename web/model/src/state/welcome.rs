@@ -33,7 +33,7 @@ pub(super) const UNATTENDED: f64 = 600.0;
 
 /// How many times faster than free mode it plays: usually, while votes differ, while a new leader updates the others,
 /// in the rest of a recovery, and until a timeout.
-const USUAL_PACE: usize = 2;
+const USUAL_PACE: usize = 1;
 const VOTING_PACE: usize = 1;
 const SYNC_PACE: usize = 3;
 const RECOVERY_PACE: usize = 7;

@@ -39,13 +39,13 @@ pub fn subject(t: &Texts, subject: &Subject) -> String {
 }
 
 /// The subject of a moving message. A session's id is left out: it is long, and means nothing to the eye.
-pub fn brief_subject(t: &Texts, about: &Subject, with_zxids: bool) -> String {
+pub fn brief_subject(t: &Texts, about: &Subject) -> String {
     let without_id = |key| t.fill(key, &[("value", &"")]).trim().into();
 
     match about {
         Subject::Session(_) => String::new(),
         Subject::SessionState { is_valid, .. } => without_id(session_key(*is_valid)),
-        _ if with_zxids => subject(t, about),
+
         Subject::Zxid(_) => String::new(),
         Subject::Entry(_, entry) => transaction(t, entry),
         Subject::Entries { .. } => "…".into(),
@@ -103,7 +103,7 @@ mod tests {
         let zh = Texts::load(Lang::Zh);
         for value in ["an error", "a +session", "x: deleted", "a 0x1 1:2"] {
             let write = Transaction::Write { path: "/x".into(), value: Some(value.into()) };
-            assert_eq!(brief_subject(&zh, &Subject::Entry(Zxid(1), write), false), format!("/x={value}"));
+            assert_eq!(brief_subject(&zh, &Subject::Entry(Zxid(1), write)), format!("/x={value}"));
         }
 
         let event = WatcherEvent { kind: EventKind::Deleted, path: "/deleted".into() };

@@ -15,6 +15,8 @@ pub mod layout;
 mod links;
 mod logs;
 mod notes;
+#[cfg(test)]
+mod part_tests;
 mod phases;
 pub mod placement;
 mod quorum;
@@ -169,8 +171,8 @@ impl Canvas<'_> {
             Some(deployment) => self.sites(deployment, islands),
             None => self.islands(islands),
         };
-        let (tethers, clients) = self.clients();
         let servers = self.servers(islands);
+        let (tethers, clients) = self.clients();
         let notes = self.notes(islands);
         let (links, link_notes) = self.links();
         for layer in [ground, tethers, links, link_notes, clients, servers, notes] {

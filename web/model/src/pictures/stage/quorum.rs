@@ -280,18 +280,20 @@ fn cuts_off(event: &TraceEvent, leader: ServerId) -> bool {
     matches!(event, TraceEvent::Command { command: Command::Cut { from, to, .. } } if [*from, *to].contains(&leader))
 }
 
-/// The votes for the best candidate, as they have arrived at that candidate if it takes part. A followed server comes first.
+/// The votes for the best candidate, as they have arrived at one server: the followed one, else one that has counted
+/// a quorum, else the candidate.
 fn votes(island: &Island<'_>, rule: &QuorumRule, followed: Option<Place>) -> Option<Tally> {
-    let looking =
-        island.servers.iter().filter(|server| server.state == DisplayState::Looking && !server.ballots.is_empty());
-    let voting =
-        looking.filter_map(|server| Some((*server, server.vote.filter(|vote| vote.leader != ServerId::NONE)?)));
-    let (counter, vote) = voting.max_by_key(|(server, vote)| {
-        (Some(Place::Server(server.id)) == followed, server.round, *vote, server.id == vote.leader)
+    let counts = island.servers.iter().filter_map(|server| {
+        let vote = server.vote.filter(|vote| server.state == DisplayState::Looking && vote.leader != ServerId::NONE)?;
+        let by: Vec<ServerId> =
+            server.ballots.iter().filter(|(_, ballot)| *ballot == vote).map(|(voter, _)| *voter).collect();
+        (!by.is_empty()).then_some((*server, vote, by))
+    });
+    let (counter, vote, by) = counts.max_by_key(|(server, vote, by)| {
+        let is_followed = Some(Place::Server(server.id)) == followed;
+        (is_followed, server.round, *vote, rule.is_met(by, server.quorum), server.id == vote.leader)
     })?;
 
-    let by: Vec<ServerId> =
-        counter.ballots.iter().filter(|(_, ballot)| *ballot == vote).map(|(voter, _)| *voter).collect();
     let kind = if rule.is_met(&by, counter.quorum) { Counted::EnoughVotes } else { Counted::Votes };
     Some(Tally::new(kind, vote.leader.to_string(), &by, counter, island))
 }

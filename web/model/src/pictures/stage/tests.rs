@@ -13,15 +13,15 @@ pub(crate) fn stage_of(view: &WorldView) -> Stage {
     Stage::still(&Scene { view, size: (1280.0, 610.0), ..State::new(Lang::En).scene() })
 }
 
-fn stage(state: &State) -> Stage {
+pub(super) fn stage(state: &State) -> Stage {
     Stage::new(&state.scene(), Marks { has_controls: true, ..Marks::default() }, &mut LayoutCache::default())
 }
 
-fn shown(state: &State) -> String {
+pub(super) fn shown(state: &State) -> String {
     words(&stage(state).drawing)
 }
 
-fn step_until(state: &mut State, holds: impl Fn(&State) -> bool) {
+pub(super) fn step_until(state: &mut State, holds: impl Fn(&State) -> bool) {
     for _ in 0..5_000 {
         if holds(state) {
             return;
@@ -31,7 +31,7 @@ fn step_until(state: &mut State, holds: impl Fn(&State) -> bool) {
     panic!("it never happens: {}", shown(state));
 }
 
-fn elected(settings: &str) -> State {
+pub(super) fn elected(settings: &str) -> State {
     let mut state = State::new(Lang::En);
     state.reduce(Action::Route(format!("#/?paused&{settings}")));
     state.reduce(Action::Resize(1280.0, 520.0));
@@ -39,7 +39,7 @@ fn elected(settings: &str) -> State {
     state
 }
 
-fn ask(state: &mut State, client: u32, server: i64, line: &str) {
+pub(super) fn ask(state: &mut State, client: u32, server: i64, line: &str) {
     state.reduce(Action::Ask { client: ClientId(client), via: Some(ServerId(server)), line: line.into() });
 }
 
@@ -51,7 +51,9 @@ fn islands(state: &State) -> Vec<Vec<i64>> {
 fn a_minority_gets_too_few_acks_and_the_majority_begins_an_epoch() {
     let mut state = elected("servers=5");
     ask(&mut state, 0, 4, "create /seat free");
-    step_until(&mut state, |state| shown(state).matches("/seat = free").count() == 5 && shown(state).contains("done"));
+    step_until(&mut state, |state| {
+        shown(state).contains("/|seat|free") && !shown(state).contains("no /seat") && shown(state).contains("done")
+    });
     assert!(shown(&state).contains("committed"), "{}", shown(&state));
 
     state.reduce(Action::Partition("4,5 | 1,2,3".into()));
@@ -62,7 +64,7 @@ fn a_minority_gets_too_few_acks_and_the_majority_begins_an_epoch() {
     }
 
     step_until(&mut state, |state| shown(state).contains("new epoch 2"));
-    assert!(shown(&state).contains("elected") && !shown(&state).contains("/seat = A"), "{}", shown(&state));
+    assert!(shown(&state).contains("elected") && !shown(&state).contains("|seat|A"), "{}", shown(&state));
 
     step_until(&mut state, |state| !state.view().servers[3].serving && state.view().clients[0].waiting.is_none());
     ask(&mut state, 0, 1, "set /seat B");

@@ -87,8 +87,6 @@ impl State {
         if frame.has_paused {
             self.playback.begin_captions();
             self.refresh();
-        } else if frame.moves > 0 {
-            self.playback.refresh_flights();
         }
         frame.moves > 0 || frame.has_paused
     }

@@ -176,8 +176,11 @@ impl Canvas<'_> {
         }
 
         let is_repair = !server.serving || cell.zxid.epoch() < server.epoch;
+        // It would arrive after its ACK has left.
+        let is_late = server.protocol.is_none() && !is_being_written(server, cell.zxid);
         match server.leader.and_then(|leader| table.row(leader)) {
             Some(row) if is_repair => Some(table.cell(row, column).middle()),
+            Some(_) | None if is_late => None,
             Some(_) | None => Some(self.layout.server(server.id)?.middle()),
         }
     }

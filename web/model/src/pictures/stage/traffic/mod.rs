@@ -35,6 +35,8 @@ pub struct Traffic {
     /// Where no label may stand.
     taken: Taken,
     type_size: f64,
+    /// Simulated microseconds that a disk takes at least.
+    shortest_sync: f64,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -89,6 +91,12 @@ impl Traffic {
 
     pub fn is_empty(&self) -> bool {
         self.tokens.is_empty() && self.dots.is_empty()
+    }
+
+    /// The share of its journey that an entry has to cover between two instants. It is then in its log before its ACK
+    /// leaves.
+    pub fn haste(&self, before: Playhead, now: Playhead) -> f64 {
+        (now.now - before.now) / self.shortest_sync.max(1.0)
     }
 
     /// A picture with the messages on top of it.

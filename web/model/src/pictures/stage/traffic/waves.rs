@@ -13,9 +13,10 @@ use crate::texts::{Key, messages};
 use std::rc::Rc;
 use zebu_core::collections::BTreeSet;
 use zebu_core::collections::order;
+use zebu_core::id::Zxid;
 use zebu_core::tree::path;
 use zebu_core::typed::message::{Message, MessageKind, Subject};
-use zebu_core::typed::view::Flight;
+use zebu_core::typed::view::{Flight, Place};
 
 const MAX_TOKENS: usize = 20;
 const MAX_LABELS: usize = 3;
@@ -28,8 +29,12 @@ const ARRIVED: f64 = 0.9;
 
 impl Canvas<'_> {
     pub(in crate::pictures::stage) fn traffic(&self) -> Traffic {
-        let mut traffic =
-            Traffic { taken: self.taken.clone(), type_size: self.side_type().min(self.size), ..Traffic::default() };
+        let mut traffic = Traffic {
+            taken: self.taken.clone(),
+            type_size: self.side_type().min(self.size),
+            shortest_sync: self.scene.world.spec().disk_sync.min_us as f64,
+            ..Traffic::default()
+        };
         let followed = self.followed_flight();
         if let Some((flight, share)) = &followed
             && let Some(way) = self.way(flight)
@@ -141,10 +146,7 @@ impl Canvas<'_> {
         }
 
         let (sign, width) = self.sign(message, write.as_deref(), size);
-        let colour = match message.subject {
-            Subject::Vote { candidate, .. } => candidate_class(candidate),
-            _ => message.epoch.filter(|epoch| epoch.0 > 0).map_or("in-ink", epoch_class),
-        };
+        let colour = self.colour(flight);
         let lit = self.marks.lit_messages.get(&flight.id).map_or("", |side| side.class());
 
         let wave = format!("{}-{}", message.kind, message.is_reply);
@@ -157,6 +159,17 @@ impl Canvas<'_> {
             width,
             label: Some((wave, words)),
         }
+    }
+
+    /// That of its candidate or its entry, or else of its sender's epoch. Clients know no epochs.
+    fn colour(&self, flight: &Flight) -> &'static str {
+        let sender = self.scene.view.servers.iter().find(|server| Place::Server(server.id) == flight.from);
+        let epoch = match (Meaning::of(&flight.message), flight.to) {
+            (Meaning::Vote(candidate), _) => return candidate_class(candidate),
+            (Meaning::Request, _) | (_, Place::Client(_)) => None,
+            (meaning, Place::Server(_)) => meaning.zxid().map(Zxid::epoch).or(sender.map(|sender| sender.epoch)),
+        };
+        epoch.filter(|epoch| epoch.0 > 0).map_or("in-ink", epoch_class)
     }
 
     /// What the sign doesn't say already.

@@ -181,10 +181,7 @@ impl<'a> Canvas<'a> {
 
         let ids: Vec<ServerId> = others.iter().map(|other| other.id).collect();
         let servers = if ids.len() > 4 { t.fill(Key::StageOthers, &[("n", &ids.len())]) } else { t.servers(&ids) };
-        Some(t.fill(
-            key,
-            &[("servers", &servers), ("n", &ids.len()), ("path", &path), ("value", &value.unwrap_or_default())],
-        ))
+        Some(t.fill(key, &[("servers", &servers), ("path", &path), ("value", &value.unwrap_or_default())]))
     }
 }
 

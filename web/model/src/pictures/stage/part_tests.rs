@@ -1,0 +1,129 @@
+//! What the parts of the stage show, and how a write moves between them.
+
+use super::Stage;
+use super::tests::{ask, elected, shown, stage, step_until};
+use super::traffic::Playhead;
+use crate::action::{Action, TimeAction};
+use crate::drawing::{Drawing, Group, check, glide};
+use crate::geometry::Point;
+use crate::pictures::Scene;
+use crate::state::State;
+use crate::texts::Lang;
+use std::rc::Rc;
+use zebu_core::id::ServerId;
+use zebu_core::sim::command::Command;
+use zebu_core::typed::message::MessageKind;
+
+fn with_class(group: &Rc<Group>, class: &str) -> Vec<Rc<Group>> {
+    let own = group.has_class(class).then(|| group.clone());
+    own.into_iter().chain(group.groups.iter().flat_map(|inner| with_class(inner, class))).collect()
+}
+
+fn words_of(picture: &Rc<Group>, class: &str) -> Vec<String> {
+    with_class(picture, class).into_iter().map(|root| check::words(&Drawing { size: (0.0, 0.0), root })).collect()
+}
+
+fn picture(state: &State) -> Rc<Group> {
+    let stage = stage(state);
+    stage.traffic.over(&stage.drawing.root, Playhead { now: state.view().at.0 as f64, is_reduced: false })
+}
+
+fn place(picture: &Rc<Group>, key: &str) -> Option<Point> {
+    with_class(picture, "entry").iter().find(|entry| entry.key == key).map(|entry| entry.at)
+}
+
+/// Steps until a token appears. Returns where its journey begins.
+fn start_of(state: &mut State, key: &str) -> Point {
+    step_until(state, |state| place(&picture(state), key).is_some());
+    state.act(Action::StepBack);
+    let before = picture(state);
+    state.act(Action::Step);
+    place(&glide::advance(&before, &picture(state), 0.0, 0.0), key).unwrap()
+}
+
+fn done(state: &mut State, server: i64, line: &str) {
+    ask(state, 0, server, line);
+    state.act(Action::Time(TimeAction::Skip(1)));
+}
+
+#[test]
+fn a_write_goes_from_the_client_through_the_logs_into_the_tree_and_to_a_watch() {
+    let mut state = elected("servers=5");
+    done(&mut state, 5, "create /x old");
+    done(&mut state, 5, "get -w /x");
+    ask(&mut state, 0, 5, "set /x new");
+    assert_eq!(words_of(&picture(&state), "packet"), ["new"]);
+
+    let disc = stage(&state).layout.server(ServerId(5)).unwrap();
+    assert_eq!(start_of(&mut state, "5-1:3"), disc.middle());
+    assert_eq!(words_of(&picture(&state), "packet"), ["new"; 4]);
+    assert_eq!(words_of(&picture(&state), "wave-label"), ["proposal"]);
+
+    assert_eq!(Some(start_of(&mut state, "/x-1:3")), place(&picture(&state), "5-1:3"));
+    assert!(shown(&state).contains("at servers 1, 2, 3 and 4: /x = old"), "{}", shown(&state));
+
+    let event = state.view().flights.iter().find(|flight| flight.message.kind == MessageKind::WatchEvent).unwrap();
+    let token =
+        with_class(&picture(&state), "packet").into_iter().find(|token| token.key == event.id.to_string()).unwrap();
+    assert!(token.at.distance(place(&picture(&state), "/x-1:3").unwrap()) < 100.0);
+}
+
+#[test]
+fn a_missing_entry_comes_from_the_row_of_the_leader() {
+    let mut state = elected("servers=3");
+    done(&mut state, 3, "create /x old");
+    state.act(Action::Command(Command::Kill { server: ServerId(1) }));
+    done(&mut state, 3, "set /x new");
+    state.act(Action::Command(Command::Restart { server: ServerId(1) }));
+
+    assert_eq!(Some(start_of(&mut state, "1-1:3")), place(&picture(&state), "3-1:3"));
+}
+
+#[test]
+fn a_cut_entry_falls_and_leaves_a_mark() {
+    let mut state = State::at_start_of("old-leader-truncated", Lang::En);
+    assert_eq!(Some(start_of(&mut state, "falling-3-1:3")), place(&picture(&state), "removed-3-1:3"));
+}
+
+#[test]
+fn a_failover_passes_each_phase_and_says_why_votes_change() {
+    for servers in [3, 5, 9] {
+        let mut state = elected(&format!("servers={servers}"));
+        state.act(Action::Command(Command::Kill { server: state.playback.leader().unwrap().id }));
+
+        let mut phases = Vec::new();
+        let mut reasons = Vec::new();
+        while phases.last().is_none_or(|last| last != "Broadcast") {
+            state.act(Action::Step);
+            let picture = picture(&state);
+            phases.extend(words_of(&picture, "is-current"));
+            reasons.extend(words_of(&picture, "log-remark"));
+            assert!(words_of(&picture, "wave-label").iter().filter(|label| label.contains("vote")).count() <= 1);
+        }
+
+        phases.dedup();
+        assert_eq!(phases, ["Election", "New epoch", "Synchronisation", "Broadcast"]);
+        assert!(
+            reasons.contains(&format!("same log, 1 < {}", servers - 1)) && reasons.contains(&"higher number".into())
+        );
+    }
+}
+
+#[test]
+fn a_large_tree_keeps_the_last_write_and_counts_what_it_leaves_out() {
+    let mut state = elected("servers=5");
+    let deep = (1..=6).map(|depth| "/a-rather-long-name".repeat(depth));
+    for path in (0..12).map(|number| format!("/n{number}")).chain(deep) {
+        done(&mut state, 1, &format!("create {path} {}", "值".repeat(30)));
+    }
+    done(&mut state, 1, &format!("create {}/z 7", "/a-rather-long-name".repeat(6)));
+
+    for size in [(390.0, 580.0), (900.0, 500.0), (1920.0, 860.0)] {
+        let drawing = Stage::still(&Scene { size, ..state.scene() }).drawing;
+        let znodes = words_of(&drawing.root, "stage-znode");
+        assert_eq!(check::faults(&drawing, 12.0), [""; 0]);
+        assert!(
+            znodes.contains(&"z".into()) && check::words(&drawing).contains(&format!("{} more", 20 - znodes.len()))
+        );
+    }
+}
