@@ -38,7 +38,7 @@ pub(super) fn stage(state: &State, layout_cache: &mut LayoutCache) -> StageModel
 
     let mut marks = Marks {
         has_controls: state.live().is_none_or(Live::has_controls),
-        can_follow: state.mode.can_follow(&state.playback),
+        can_follow: state.playback.has_events(),
         is_real_time: state.live().is_some_and(Live::is_now),
         is_scripted: state.scenario().is_some() && state.timeline().driver().outcome().is_none()
             || state.playback.referee().is_some_and(|referee| referee.puzzle.is_some()),

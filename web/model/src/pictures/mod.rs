@@ -110,6 +110,7 @@ impl Scene<'_> {
     fn draw_all(&self, view: View) -> Drawing {
         let root = match view {
             View::Tree => tree::draw(self),
+            View::Stage if self.options.follows => return stage::Stage::still(self).with_followed_message(),
 
             // The last three scroll, and have their own components.
             View::Stage | View::SpaceTime | View::Health | View::Applications | View::Incidents => {

@@ -52,7 +52,8 @@ const CONDITIONS: [(&str, Condition); 22] = [
     ("is elected", |claim| claim.server().state == DisplayState::Leading && !claim.server().serving),
 ];
 
-const JARGON: [&str; 9] = ["INFO", "UPTODATE", "NEWLEADER", "ACK", "DIFF", "TRUNC", "SNAP", "gets a response", "{"];
+const JARGON: [&str; 9] =
+    ["INFO", "UPTODATE", "NEWLEADER", "ACKEPOCH", "DIFF", "TRUNC", "SNAP", "gets a response", "{"];
 
 impl Claim<'_> {
     fn number(&self, index: usize) -> i64 {

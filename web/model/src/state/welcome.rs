@@ -31,10 +31,11 @@ const REST_AFTER_VISITOR: f64 = 20.0;
 /// After so many seconds without a visitor the run begins again, so that it never grows large.
 pub(super) const UNATTENDED: f64 = 600.0;
 
-/// How many times faster than free mode it plays: usually, while votes differ, while a new leader updates the others,
+/// How many times faster than free mode it plays: usually, while votes differ or an entry goes into a log,
+/// while a new leader updates the others,
 /// in the rest of a recovery, and until a timeout.
-const USUAL_PACE: usize = 1;
-const VOTING_PACE: usize = 1;
+const USUAL_PACE: usize = 2;
+const CLOSE_PACE: usize = 1;
 const SYNC_PACE: usize = 3;
 const RECOVERY_PACE: usize = 7;
 const TIMEOUT_PACE: usize = 16;
@@ -128,13 +129,19 @@ impl Welcome {
 
         let is_away = writer(playback).is_some_and(|writer| !writer.connected);
         let now = playback.view.at.0;
+        let is_storing = playback
+            .view
+            .servers
+            .iter()
+            .any(|server| server.serving && !server.paused && server.synced < server.logged);
         let is_overdue = is_away || (is_write_pending(playback) && now > self.written_at.0 + OVERDUE);
 
         match situation {
+            Situation::Healthy if is_storing && !is_overdue => CLOSE_PACE,
             _ if self.disturbed_at.is_none_or(|at| now > at.0 + MAX_RECOVERY_TIME) => USUAL_PACE,
             Situation::LeaderCutOff => TIMEOUT_PACE,
             Situation::Electing if elected(playback).is_some() => SYNC_PACE,
-            Situation::Electing if votes_differ => VOTING_PACE,
+            Situation::Electing if votes_differ => CLOSE_PACE,
             Situation::Electing => RECOVERY_PACE,
             Situation::Healthy | Situation::Reduced(_) | Situation::NewLeader(_) if is_overdue => RECOVERY_PACE,
             Situation::Healthy | Situation::Reduced(_) | Situation::NewLeader(_) | Situation::NoQuorum => USUAL_PACE,

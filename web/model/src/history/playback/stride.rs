@@ -10,7 +10,7 @@ use std::time::Duration;
 use zebu_core::time::Instant;
 
 /// The fewest and the most seconds in which messages move, and in which quiet time passes.
-const BUSY_SECONDS: (f64, f64) = (0.6, 1.0);
+const BUSY_SECONDS: (f64, f64) = (0.6, 1.3);
 const QUIET_SECONDS: (f64, f64) = (0.0, 0.4);
 
 /// The share of its way that the first message of a wave has come at the stop. Those sent after it have left by then.

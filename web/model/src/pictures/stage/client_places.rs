@@ -13,7 +13,8 @@ const BARE: (f64, f64) = (2.3, 2.3);
 const TETHER: f64 = 6.0;
 /// With more clients than this, only two have words.
 const FEW_CLIENTS: usize = 6;
-/// What a place costs, compared with a type size of distance: on a link, and behind another server.
+/// What a place costs, compared with a type size of distance: too near for a message, on a link, and behind another server.
+const TOO_NEAR: f64 = 15.0;
 const ON_LINK: f64 = 30.0;
 const BEHIND: f64 = 40.0;
 
@@ -27,7 +28,8 @@ impl Layout {
             let may_speak = seats.len() <= FEW_CLIENTS || index < 2;
             let with_words = if may_speak { self.best_place(*seat, &[UPRIGHT, LEVEL], &taken) } else { None };
             let with_words = with_words.filter(|(cost, _)| index < 2 || *cost < ON_LINK);
-            well_placed += usize::from(with_words.is_some_and(|(cost, _)| cost < ON_LINK));
+            let limit = if seats.len() == 1 && seat.1.is_some() { TOO_NEAR } else { ON_LINK };
+            well_placed += usize::from(with_words.is_some_and(|(cost, _)| cost < limit));
 
             if let Some((_, place)) = with_words.or_else(|| self.best_place(*seat, &[BARE], &taken)) {
                 taken.area(place.area);
@@ -102,7 +104,8 @@ impl Layout {
 
         let mut others = self.servers.iter().filter(|(_, other)| *other != home);
         let is_behind = others.any(|(_, other)| other.is_crossed(place.at, home.middle()));
-        f64::from(is_on_link) * ON_LINK + f64::from(is_behind) * BEHIND
+        let is_near = place.at.distance(home.middle()) - home.width() / 2.0 < self.type_size * TETHER * 0.75;
+        f64::from(is_near) * TOO_NEAR + f64::from(is_on_link) * ON_LINK + f64::from(is_behind) * BEHIND
     }
 }
 

@@ -117,6 +117,11 @@ impl Stage {
         Stage::new(scene, Marks::default(), &mut LayoutCache::default())
     }
 
+    /// While a message is followed, the places of the messages don't depend on the time.
+    pub(super) fn with_followed_message(&self) -> Drawing {
+        Drawing { root: self.traffic.over(&self.drawing.root, traffic::Playhead::default()), ..self.drawing }
+    }
+
     pub fn new(scene: &Scene<'_>, marks: Marks, cache: &mut LayoutCache) -> Stage {
         let members = islands::of(scene.view);
         let islands: Vec<Island<'_>> = members.iter().map(|members| Island::new(scene.view, members)).collect();
@@ -184,10 +189,10 @@ impl Canvas<'_> {
     }
 
     fn other_parts(&mut self, islands: &[Island<'_>]) -> [Option<Group>; 6] {
-        let Regions { phases, mut logs, mut znodes, rules, servers, .. } = self.regions;
+        let Regions { phases, mut logs, mut znodes, rules, .. } = self.regions;
 
-        // Two compared votes take the place of the znodes, or else of the logs.
-        let comparison = self.comparison(znodes.or(logs).unwrap_or(servers));
+        // Two compared votes take the place of the znodes, or else of the logs. The caption has their facts too.
+        let comparison = znodes.or(logs).and_then(|room| self.comparison(room));
         if self.topic() == Some(Topic::Election) && znodes.take().is_none() && comparison.is_some() {
             logs = None;
         }

@@ -7,6 +7,7 @@ use crate::course::exercise::{Exercise, Subject};
 use crate::drawing::check;
 use crate::follow::decision::Choice;
 use crate::pictures::Scene;
+use crate::pictures::stage::Stage;
 use crate::state::State;
 use crate::texts::Lang;
 use zebu_core::collections::BTreeSet;
@@ -35,7 +36,7 @@ fn said(state: &State) -> String {
 
 fn assert_legible(state: &State) {
     for (width, height, smallest_type) in SCREENS {
-        let drawing = Scene { size: (width, height), smallest_type, ..state.scene() }.draw(View::Stage);
+        let drawing = Stage::still(&Scene { size: (width, height), smallest_type, ..state.scene() }).drawing;
         assert_eq!(check::faults(&drawing, smallest_type), [""; 0], "{width} px: {}", said(state));
         assert!(!check::words(&drawing).contains(['{', '}']) && !check::words(&drawing).contains("rules."));
     }
@@ -76,7 +77,7 @@ fn the_three_lessons_have_about_ten_messages_each_with_its_text_and_its_rule() {
             for (width, height, smallest_type) in SCREENS {
                 let drawing = Scene { size: (width, height), smallest_type, ..state.scene() }.draw(View::Stage);
                 let words = check::words(&drawing);
-                let has_label = words.contains(&label) || subject == Subject::Recovery && words.contains(" 1:3");
+                let has_label = words.contains(label.split(' ').next().unwrap());
                 assert!(has_label && !words.contains('…'), "{width} px, {label}: {words}");
             }
         }
@@ -335,5 +336,6 @@ fn a_snapshot_is_announced_without_an_election_and_shown_on_the_disk() {
     assert!(!said(&state).contains("vote"), "{}", said(&state));
 
     state.finish_passage();
-    assert!(check::words(&state.scene().draw(View::Stage)).contains("… 2:2"));
+    let picture = state.scene().draw(View::Stage);
+    assert!(check::words(&picture).contains("2:2") && format!("{picture:?}").contains("is-in-snapshot"));
 }

@@ -137,7 +137,7 @@ impl Canvas<'_> {
 
         // A long write would cover a short link. Its box is empty then, and the label names it.
         let room =
-            (way.from.distance(way.to) * way.barrier.unwrap_or(1.0) * 0.6).clamp(size * 2.0, size * LONGEST_WRITE);
+            (way.from.distance(way.to) * way.barrier.unwrap_or(1.0) * 0.6).clamp(size * 2.6, size * LONGEST_WRITE);
         if let Some(content) = write.as_mut().filter(|content| text::width(content, size) > room) {
             if !self.scene.options.details {
                 words = format!("{words} {content}");
