@@ -90,14 +90,14 @@ impl App {
     }
 
     /// The popover of a znode of the stage. The enlarged tree brings its own.
-    pub(super) fn znode_popover(&self) -> Option<Html> {
+    pub(super) fn znode_popover(&self) -> Html {
         let s = &self.state;
         if s.view_options.view == View::Tree {
-            return None;
+            return Html::default();
         }
 
         let read = s.znode_details().map(|answer| live::znode::view(&s.texts, &answer));
-        tree::popover(s, &self.stage.drawing, read)
+        tree::popover(s, &self.stage.drawing, read).unwrap_or_default()
     }
 
     pub(super) fn menu(&self) -> Html {

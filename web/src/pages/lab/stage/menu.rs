@@ -126,7 +126,7 @@ fn client_menu(lab: &Lab, client: ClientId, props: &Props) -> Html {
     html! {
         <>
             <WriteForm key={client.0} {client} subject={subject.clone()} home={*home} view={view.clone()}/>
-            { movable.map(|movable| move_buttons(lab, moves::of_client(view, *movable, t))) }
+            if let Some(movable) = movable { { move_buttons(lab, moves::of_client(view, *movable, t)) } }
             { messages_at(t, &[Place::Client(client)], props) }
             if let Some(known) = known {
                 if is_simulated_zookeeper { { client_faults(t, known) } }

@@ -20,7 +20,7 @@ use zebu_lab_model::state::State;
 pub fn view(state: &State, glides: bool, read: Option<Html>, problem: Option<Html>) -> Html {
     let (scene, options) = (state.scene(), &state.view_options.tree);
     let drawing = scene.draw(View::Tree);
-    let popover = popover(state, &drawing, read);
+    let popover = popover(state, &drawing, read).unwrap_or_default();
 
     html! {
         <div class="tree-view">
