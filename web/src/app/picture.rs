@@ -13,10 +13,12 @@ use crate::widgets::picture::{Picture, with_messages};
 use std::rc::Rc;
 use web_sys::Element;
 use yew::prelude::*;
+use zebu_core::id::ServerId;
 use zebu_core::typed::view::Place;
 use zebu_lab_model::action::{Action, Target, View};
 use zebu_lab_model::drawing::{Drawing, point};
 use zebu_lab_model::follow::Thread;
+use zebu_lab_model::forms::request::is_running;
 use zebu_lab_model::geometry::Point;
 use zebu_lab_model::live::knowledge;
 use zebu_lab_model::pictures::legend::Legend as LegendModel;
@@ -108,12 +110,19 @@ impl App {
         };
         let (scene, client) = (s.scene(), s.view().clients.iter().find(|client| Target::Client(client.id) == target));
         let at = self.place_of(target).unwrap_or(point(s.size.0 / 2.0, s.size.1 / 2.0));
+        let home = client.map_or_else(|| self.running_server_on_island_at(at), |client| home(&scene, client));
         html! {
             <Menu {target} {at} size={s.size} view={s.view().clone()} active_faults={s.time.active_faults.clone()}
-                subject={subject(&scene)} home={client.and_then(|client| home(&scene, client))} free_client={s.playback.free_client()}
+                subject={subject(&scene)} {home} free_client={s.playback.free_client()}
                 site={timed::site(s, target)} timed_faults={timed::menu(s, target)}
                 movable_clients={s.movable_clients()} messages={self.messages()} puzzle_moves={puzzle::controls::menu(s, target)}/>
         }
+    }
+
+    /// A new client connects on the side where it was offered.
+    fn running_server_on_island_at(&self, at: Point) -> Option<ServerId> {
+        let island = self.stage.layout.islands.iter().find(|island| island.area.holds(at))?;
+        island.members.iter().copied().find(|server| is_running(self.state.view(), *server))
     }
 
     fn place_of(&self, target: Target) -> Option<Point> {

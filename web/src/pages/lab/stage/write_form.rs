@@ -29,7 +29,7 @@ pub fn WriteForm(Props { client, subject, home, view }: &Props) -> Html {
     let path = use_state(|| subject.clone().filter(|_| !t.is_real).unwrap_or_else(|| "/x".into()));
     let value = use_state(|| next_value(view, &path).to_string());
 
-    // A client can reach every server. During a partition it should first ask on the side where it stands.
+    // In some runs a client reaches every server. During a partition it should first ask on the side where it stands.
     let server = use_state(|| home.filter(|home| is_running(view, *home) && islands::of(view).len() > 1));
 
     let (client, via) = (*client, *server);
