@@ -27,9 +27,9 @@ pub fn running(server: &ServerView, now: Instant) -> Option<(TimerKind, f64)> {
         TimerKind::Votes => None,
         TimerKind::Finalize => Some((timer.what, left)),
         TimerKind::QuorumSilent if is_alone => Some((timer.what, 0.0)),
-        TimerKind::QuorumSilent | TimerKind::LeaderSilent | TimerKind::Join => {
-            (left < URGENT).then_some((timer.what, left))
-        }
+        // The last step of joining has only syncLimit, which is usually half of the whole.
+        TimerKind::Join => (left < URGENT / 2.0).then_some((timer.what, left)),
+        TimerKind::QuorumSilent | TimerKind::LeaderSilent => (left < URGENT).then_some((timer.what, left)),
     }
 }
 

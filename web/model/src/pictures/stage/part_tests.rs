@@ -77,6 +77,10 @@ fn a_missing_entry_comes_from_the_row_of_the_leader() {
     state.act(Action::Command(Command::Restart { server: ServerId(1) }));
 
     assert_eq!(Some(start_of(&mut state, "1-1:3")), place(&picture(&state), "3-1:3"));
+    step_until(&mut state, |state| {
+        assert!(!shown(state).contains("may give up"));
+        state.view().servers[0].serving
+    });
 }
 
 #[test]
