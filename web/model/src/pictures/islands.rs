@@ -57,7 +57,7 @@ impl<'a> Island<'a> {
             .iter()
             .copied()
             .filter(|server| server.state == DisplayState::Leading)
-            .max_by_key(|server| server.epoch);
+            .max_by_key(|server| (server.epoch, !is_established(server)));
         let configs = servers.iter().filter_map(|server| Some(&server.details.members.as_ref()?.committed));
         let voters = match configs.max_by_key(|config| config.version) {
             Some(config) => config.voters.clone(),
@@ -69,6 +69,19 @@ impl<'a> Island<'a> {
     /// The epoch of its established leader.
     pub fn epoch(&self) -> Option<Epoch> {
         self.leader.filter(|leader| is_established(leader)).map(|leader| leader.epoch)
+    }
+
+    /// Whether its servers vote, without a leader or beside one that too few of them follow.
+    pub fn is_electing(&self, rule: &QuorumRule) -> bool {
+        let running = || self.servers.iter().filter(|server| server.state != DisplayState::Down && !server.paused);
+        let is_abandoned = |leader: &ServerView| {
+            let loyal = running()
+                .filter(|server| server.id == leader.id || (server.serving && server.leader == Some(leader.id)));
+            let loyal: Vec<ServerId> = loyal.map(|server| server.id).filter(|id| self.voters.contains(id)).collect();
+            let is_joined = running().any(|server| !server.serving && server.leader == Some(leader.id));
+            leader.paused || (is_established(leader) && !is_joined && !rule.is_met(&loyal, leader.quorum))
+        };
+        running().any(|server| server.state == DisplayState::Looking) && self.leader.is_none_or(is_abandoned)
     }
 
     pub fn has_quorum(&self, rule: &QuorumRule) -> bool {

@@ -131,3 +131,18 @@ fn a_large_tree_keeps_the_last_write_and_counts_what_it_leaves_out() {
         );
     }
 }
+
+#[test]
+fn an_election_beside_the_old_leader_has_its_phase_and_its_count() {
+    let leader = ServerId(5);
+    let cuts = |both| (1..=3).map(move |from| Command::Cut { from: ServerId(from), to: leader, both }).collect();
+    for faults in [vec![Command::Pause { server: leader }], cuts(true), cuts(false)] {
+        let mut state = elected("servers=5");
+        done(&mut state, 1, "create /x old");
+        faults.into_iter().for_each(|fault| state.act(Action::Command(fault)));
+
+        step_until(&mut state, |state| state.narrator().caption().text.contains("has counted a majority"));
+        assert_eq!(words_of(&picture(&state), "is-current"), ["Election"]);
+        assert!(shown(&state).contains("votes for"), "{}", shown(&state));
+    }
+}

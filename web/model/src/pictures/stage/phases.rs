@@ -19,7 +19,9 @@ impl Canvas<'_> {
     pub(super) fn phases(&self, islands: &[Island<'_>], area: Area) -> Group {
         let t = self.scene.texts;
         let protocol = self.scene.world.spec().protocol;
-        let current = self.strongest(islands).and_then(|island| phase_of_island(protocol, island));
+        let current = self
+            .strongest(islands)
+            .and_then(|island| phase_of_island(protocol, island, island.is_electing(&self.rule)));
 
         let mut names: Vec<_> = phases_of(protocol).iter().map(|key| (*key, t.t(*key))).collect();
         let needed: f64 = names.iter().map(|(_, name)| text::width(name, 1.0) + PADDING + ARROW).sum();
@@ -61,12 +63,17 @@ fn phases_of(protocol: Protocol) -> &'static [Key] {
 }
 
 /// That of its leader, or of a server that joins it. Without a leader, that of the server that is furthest behind.
-fn phase_of_island(protocol: Protocol, island: &Island<'_>) -> Option<Key> {
+fn phase_of_island(protocol: Protocol, island: &Island<'_>, is_electing: bool) -> Option<Key> {
     let running = island.servers.iter().filter(|server| server.state != DisplayState::Down && !server.paused);
     let phases: Vec<Key> = running.filter_map(|server| phase_of_server(protocol, server)).collect();
 
-    match island.leader.filter(|leader| !leader.paused).and_then(|leader| phase_of_server(protocol, leader)) {
-        Some(Key::StripBroadcast) if phases.contains(&Key::StripSynchronisation) => Some(Key::StripSynchronisation),
+    let is_joined = phases.contains(&Key::StripEpoch) || phases.contains(&Key::StripSynchronisation);
+    match island
+        .leader
+        .filter(|leader| !leader.paused && !is_electing)
+        .and_then(|leader| phase_of_server(protocol, leader))
+    {
+        Some(Key::StripBroadcast) if is_joined => Some(Key::StripSynchronisation),
         Some(phase) => Some(phase),
         // Followers that have not yet missed their leader are in no phase of the ensemble.
         None => phases_of(protocol)

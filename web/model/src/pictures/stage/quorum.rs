@@ -75,6 +75,12 @@ impl Tally {
         Tally { kind, about, names, need: counter.quorum, counter: Some(counter.id), zxid: None }
     }
 
+    /// Which counts come first if not all have room: those of an open write, and then those that are nearest to a quorum.
+    fn rank(&self) -> (bool, usize) {
+        let is_open = matches!(self.kind, Counted::Acks | Counted::HeldBack | Counted::OldVoters);
+        (!is_open, self.need.saturating_sub(self.names.len()))
+    }
+
     fn among(kind: Counted, by: &[ServerId], config: &ConfigView) -> Tally {
         let names = by.iter().filter(|id| config.voters.contains(id)).map(ToString::to_string).collect();
         Tally { kind, about: String::new(), names, need: config.quorum, counter: None, zxid: None }
@@ -84,7 +90,7 @@ impl Tally {
 impl Canvas<'_> {
     /// The counts of an island, where no logs are shown.
     pub(super) fn quorum(&mut self, island: &Island<'_>, row: Area) -> Group {
-        let tallies = self.tallies(island);
+        let tallies: Vec<Tally> = self.tallies(island).into_iter().flatten().take(2).collect();
         let mut group = Group::new("quorum", "quorum");
         let width = row.width() / tallies.len() as f64;
         for (index, tally) in tallies.iter().enumerate() {
@@ -96,14 +102,13 @@ impl Canvas<'_> {
 
     /// The counts of all islands below the logs. ACKs stand at the column of their entry.
     pub(super) fn counts(&mut self, islands: &[Island<'_>], mut area: Area, rows: usize) -> Group {
-        let mut islands: Vec<_> = islands.iter().filter(|island| self.is_counting(island)).collect();
-        let waits = |island: &Island<'_>| island.leader.is_some_and(|leader| !leader.outstanding.is_empty());
-        order::sort_by_key(&mut islands, |island| (!waits(island), !island.has_quorum(&self.rule)));
-        let all = islands.iter().map(|island| self.tallies(island)).filter(|tallies| !tallies.is_empty());
+        let mut all: Vec<_> =
+            islands.iter().filter(|island| self.is_counting(island)).flat_map(|island| self.tallies(island)).collect();
+        order::sort_by_key(&mut all, |row| row.first().map(Tally::rank));
 
         let height = area.height() / rows as f64;
         let mut group = Group::new("quorum", "quorum");
-        for tallies in all.take(rows).collect::<Vec<_>>() {
+        for tallies in all.into_iter().take(rows) {
             let row = area.take_top(height);
             let width = row.width() / tallies.len() as f64;
             for (index, tally) in tallies.iter().enumerate() {
@@ -116,14 +121,19 @@ impl Canvas<'_> {
         group
     }
 
-    fn tallies(&self, island: &Island<'_>) -> Vec<Tally> {
+    /// Row by row. An old leader may still count ACKs while others count votes.
+    fn tallies(&self, island: &Island<'_>) -> Vec<Vec<Tally>> {
+        let waits = |server: &ServerView| server.state == DisplayState::Leading && !server.outstanding.is_empty();
+        let waiting = island.servers.iter().filter(|server| waits(server) && !self.scene.is_asking);
+        let acks = waiting.map(|leader| self.acknowledgements(leader, island));
+
         let followed = self.reaction().map(|reaction| reaction.place);
-        match island.leader {
-            Some(leader) if !leader.outstanding.is_empty() && self.scene.is_asking => Vec::new(),
-            Some(leader) if !leader.outstanding.is_empty() => self.acknowledgements(leader, island),
-            Some(leader) => self.last_decision(leader, island).into_iter().collect(),
-            None => votes(island, &self.rule, followed).or_else(|| raft_votes(island)).into_iter().collect(),
-        }
+        let other = if island.is_electing(&self.rule) {
+            votes(island, &self.rule, followed).or_else(|| raft_votes(island))
+        } else {
+            island.leader.filter(|leader| !waits(leader)).and_then(|leader| self.last_decision(leader, island))
+        };
+        acks.chain(other.map(|tally| vec![tally])).collect()
     }
 
     /// The meter with its words, as near to a column as they allow. Little room has only the words.
@@ -213,12 +223,19 @@ impl Canvas<'_> {
     }
 
     /// The last write that this leader has committed, or else its election. After a fault that would look like an
-    /// answer from servers that can't answer, so it is only shown while all who made the quorum are there.
+    /// answer from servers that can't answer, so then it is only shown while all who made the quorum are there.
     fn last_decision(&self, leader: &ServerView, island: &Island<'_>) -> Option<Tally> {
         let events = self.scene.events.iter().rev().take(LOOK_BACK).map(|entry| &*entry.what);
         let mut events = events.take_while(|event| !cuts_off(event, leader.id));
         let mut entry = None;
+        let mut has_later_fault = false;
         let (kind, about, by) = events.find_map(|event| match event {
+            TraceEvent::Stopped { .. }
+            | TraceEvent::Halted { .. }
+            | TraceEvent::Command { command: Command::Partition { .. } | Command::Cut { .. } } => {
+                has_later_fault = true;
+                None
+            }
             TraceEvent::Note { server, what } if *server == leader.id => match what {
                 ProtocolEvent::Elected { voters, .. } => {
                     Some((Counted::Elected, leader.id.to_string(), voters.clone()))
@@ -253,7 +270,8 @@ impl Canvas<'_> {
         };
         let is_short = kind == Counted::Committed && !self.rule.is_met(&by, leader.quorum);
         let kind = if is_short { Counted::CommittedEarly } else { kind };
-        (!by.is_empty() && by.iter().all(is_there))
+        let is_news = !has_later_fault && by.iter().all(|id| island.voters.contains(id));
+        (!by.is_empty() && (is_news || by.iter().all(is_there)))
             .then(|| Tally { zxid: entry, ..Tally::new(kind, about, &by, leader, island) })
     }
 
@@ -291,7 +309,7 @@ fn votes(island: &Island<'_>, rule: &QuorumRule, followed: Option<Place>) -> Opt
     });
     let (counter, vote, by) = counts.max_by_key(|(server, vote, by)| {
         let is_followed = Some(Place::Server(server.id)) == followed;
-        (is_followed, server.round, *vote, rule.is_met(by, server.quorum), server.id == vote.leader)
+        (is_followed, rule.is_met(by, server.quorum), server.round, *vote, server.id == vote.leader)
     })?;
 
     let kind = if rule.is_met(&by, counter.quorum) { Counted::EnoughVotes } else { Counted::Votes };

@@ -145,5 +145,12 @@ impl Needs {
 
 /// How many rows of counts stand below the logs. In a partition, one side may count ACKs while the other counts votes.
 pub(super) fn counts(is_wide: bool, scene: &Scene<'_>) -> usize {
-    if is_wide && !scene.options.follows && (4..=7).contains(&scene.view.servers.len()) { 2 } else { 1 }
+    if is_wide
+        && !scene.options.follows
+        && scene.view.servers.len() as f64 * LOG.0 * scene.smallest_type < scene.size.1 * 0.35
+    {
+        2
+    } else {
+        1
+    }
 }
