@@ -5,12 +5,13 @@ use crate::state::mode::Mode;
 use crate::state::playback::Playback;
 use crate::state::welcome::Situation;
 use crate::texts::{Key, Texts};
+use zebu_core::collections::order;
 use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
 use zebu_core::scenario::RunAction;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::spec::Protocol;
-use zebu_core::typed::view::{DisplayState, ServerView};
+use zebu_core::typed::view::{DisplayState, WorldView};
 
 /// What one press skips of a run with timed faults.
 pub const SKIP_SECONDS: u32 = 10;
@@ -102,7 +103,7 @@ fn next_fault(playback: &Playback) -> Option<Suggestion> {
     let target = leader.unwrap_or(servers.first()?.id);
 
     if was_last_fault_a_stop(playback) && servers.len() > 1 {
-        return Some(split(servers, target));
+        return Some(split(&playback.view, target));
     }
     Some(match playback.setup.spec().protocol {
         Protocol::ZooKeeper | Protocol::PaperZab | Protocol::Raft { .. } => Suggestion::StopLeader(leader),
@@ -121,10 +122,15 @@ fn was_last_fault_a_stop(playback: &Playback) -> bool {
     last == Some(true)
 }
 
-/// Leaves `target` with as many voters as the others can spare.
-fn split(servers: &[ServerView], target: ServerId) -> Suggestion {
+/// Leaves `target` with as many voters as the others can spare. Those with a client come first, so that its next write
+/// shows what a minority can't do.
+fn split(view: &WorldView, target: ServerId) -> Suggestion {
+    let servers = &view.servers;
     let voters = servers.iter().filter(|server| server.kind == MemberKind::Participant).map(|server| server.id);
-    let others: Vec<ServerId> = voters.filter(|id| *id != target).collect();
+    let mut others: Vec<ServerId> = voters.filter(|id| *id != target).collect();
+    order::sort_by_key(&mut others, |id| {
+        (view.clients.iter().all(|client| client.ended || client.server != Some(*id)), *id)
+    });
     let companions = &others[..(others.len() / 2).saturating_sub(1)];
 
     let (minority, majority) =

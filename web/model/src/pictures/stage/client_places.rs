@@ -13,7 +13,9 @@ const BARE: (f64, f64) = (2.3, 2.3);
 const TETHER: f64 = 6.0;
 /// With more clients than this, only two have words.
 const FEW_CLIENTS: usize = 6;
-/// What a place costs, compared with a type size of distance: too near for a message, on a link, and behind another server.
+/// What a place costs, compared with a type size of distance: with its line through words, too near for a message,
+/// on a link, and behind another server.
+const THROUGH_WORDS: f64 = 8.0;
 const TOO_NEAR: f64 = 15.0;
 const ON_LINK: f64 = 30.0;
 const BEHIND: f64 = 40.0;
@@ -41,12 +43,9 @@ impl Layout {
 
     fn taken_before_clients(&self) -> Taken {
         let mut taken = Taken::new(self.size.0, self.size.1);
-        for ((id, disc), (_, footprint)) in self.servers.iter().zip(&self.footprints) {
+        for ((_, disc), (_, footprint)) in self.servers.iter().zip(&self.footprints) {
             taken.area(disc.grown(self.type_size * 0.7));
-            taken.area(match self.has_words_above(*id) {
-                true => Area { bottom: disc.top, ..*footprint },
-                false => Area { top: disc.bottom, ..*footprint },
-            });
+            taken.area(words_in(*footprint, *disc));
         }
         self.sites.areas.iter().for_each(|site| taken.area(*site));
         taken
@@ -64,7 +63,9 @@ impl Layout {
             for area in positions(island.body, shape.0 * size, shape.1 * size, size * 0.9) {
                 let place = self.client_in(id, area, *shape, home.middle());
                 let distance = (place.at.distance(home.nearest(place.at)) / size - TETHER).abs();
-                let cost = distance + (place.at.y - home.middle().y).abs() / size * 0.3;
+                // Entries pass on the right, on their way to the logs.
+                let side = if place.at.x > home.right { 1.5 } else { 0.0 };
+                let cost = distance * 1.6 + (place.at.y - home.middle().y).abs() / size * 0.3 + side;
                 if best.is_some_and(|(best, _)| best <= cost) || !taken.is_free(&area) {
                     continue;
                 }
@@ -100,12 +101,30 @@ impl Layout {
         let centres: Vec<Point> = island.members.iter().filter_map(|id| Some(self.server(*id)?.middle())).collect();
         let mean = |part: fn(&Point) -> f64| centres.iter().map(part).sum::<f64>() / centres.len() as f64;
         let middle = point(mean(|at| at.x), mean(|at| at.y));
-        let is_on_link = centres.iter().any(|a| centres.iter().chain([&middle]).any(|b| place.area.is_crossed(*a, *b)));
+        let is_on_link = centres.iter().any(|a| {
+            centres.iter().chain([&middle]).any(|b| place.area.grown(self.type_size * 0.5).is_crossed(*a, *b))
+        });
 
         let mut others = self.servers.iter().filter(|(_, other)| *other != home);
         let is_behind = others.any(|(_, other)| other.is_crossed(place.at, home.middle()));
         let is_near = place.at.distance(home.middle()) - home.width() / 2.0 < self.type_size * TETHER * 0.75;
-        f64::from(is_near) * TOO_NEAR + f64::from(is_on_link) * ON_LINK + f64::from(is_behind) * BEHIND
+        let mut words =
+            self.servers.iter().zip(&self.footprints).map(|((_, disc), (_, footprint))| words_in(*footprint, *disc));
+        let crosses_words = words.any(|words| words.grown(-self.type_size * 0.5).is_crossed(place.at, home.middle()));
+
+        f64::from(crosses_words) * THROUGH_WORDS
+            + f64::from(is_near) * TOO_NEAR
+            + f64::from(is_on_link) * ON_LINK
+            + f64::from(is_behind) * BEHIND
+    }
+}
+
+/// The part of a server's footprint that has its words.
+fn words_in(footprint: Area, disc: Area) -> Area {
+    if disc.middle().y > footprint.middle().y {
+        Area { bottom: disc.top, ..footprint }
+    } else {
+        Area { top: disc.bottom, ..footprint }
     }
 }
 

@@ -157,8 +157,9 @@ impl Canvas<'_> {
         let Some(room) = place.words else { return };
 
         let size = self.small_type();
-        let result = text::wrap(result, size, room.width(), 2);
-        let request = text::wrap(request, size, room.width(), 3 - result.len());
+        let result = text::wrap(result, size, room.width(), 3);
+        let request =
+            if result.len() < 3 { text::wrap(request, size, room.width(), 3 - result.len()) } else { Vec::new() };
         let lines = request.iter().map(|line| (line, "")).chain(result.iter().map(|line| (line, class)));
         let pitch = size * 1.12;
         let height = pitch * (request.len() + result.len()) as f64;

@@ -119,7 +119,8 @@ impl Stage {
 
     /// While a message is followed, the places of the messages don't depend on the time.
     pub(super) fn with_followed_message(&self) -> Drawing {
-        Drawing { root: self.traffic.over(&self.drawing.root, traffic::Playhead::default()), ..self.drawing }
+        let frame = self.traffic.over(&self.drawing.root, traffic::Playhead::default());
+        Drawing { root: crate::drawing::overlap::resolve(&frame), ..self.drawing }
     }
 
     pub fn new(scene: &Scene<'_>, marks: Marks, cache: &mut LayoutCache) -> Stage {

@@ -13,6 +13,7 @@ use crate::pictures::timer_arc;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
+use zebu_core::sim::command::Command;
 use zebu_core::status::TimerKind;
 use zebu_core::typed::message::Operation;
 use zebu_core::typed::trace::TraceEvent;
@@ -170,19 +171,31 @@ impl Canvas<'_> {
             return None;
         }
 
+        let starts = |entry: &Entry| matches!(*entry.what, TraceEvent::Started { server: id } if id == server.id && entry.at.0 > 0);
         let has_led = self.earlier(server).is_some_and(|before| is_established(before) && self.epoch_word().is_some());
-        if has_led && server.state != DisplayState::Leading {
+        if has_led && server.state != DisplayState::Leading && !(server.serving && self.scene.recent.iter().any(starts))
+        {
             return Some(self.scene.texts.t(Key::ServerHasLed));
         }
 
-        let starts = |entry: &Entry| matches!(*entry.what, TraceEvent::Started { server: id } if id == server.id && entry.at.0 > 0);
-        let has_started = server.state != DisplayState::Down && self.scene.recent.iter().any(starts);
+        let has_started = server.state != DisplayState::Down && self.since_last_fault().iter().any(starts);
         has_started.then(|| self.scene.texts.t(Key::ServerStarted))
+    }
+
+    /// Steps take little time of the run, so what was before the last fault is still recent. But it is no news.
+    fn since_last_fault(&self) -> &[Entry] {
+        let is_fault = |entry: &Entry| {
+            matches!(
+                *entry.what,
+                TraceEvent::Stopped { .. } | TraceEvent::Command { command: Command::Partition { .. } }
+            )
+        };
+        &self.scene.recent[self.scene.recent.iter().rposition(is_fault).unwrap_or(0)..]
     }
 
     /// How its log has just been brought up to date.
     pub(super) fn repair(&self, server: &ServerView) -> Option<String> {
-        let (kind, sent) = events::notes(self.scene.recent).find_map(|(_, note)| match note {
+        let (kind, sent) = events::notes(self.since_last_fault()).find_map(|(_, note)| match note {
             ProtocolEvent::SyncPlanned { learner, kind, sent, .. } if *learner == server.id => Some((*kind, *sent)),
             _ => None,
         })?;

@@ -104,6 +104,11 @@ impl Request {
         let speaking = |layout: &Layout| layout.clients.iter().filter(|client| client.words.is_some()).count();
         let mut crowded: Option<Layout> = None;
         for choice in self.choices() {
+            // A better place for a client is not worth fewer words, or much smaller ones.
+            let is_too_small = |layout: &Layout| speaking(layout) > 0 && choice.type_size < layout.type_size * 0.8;
+            if crowded.as_ref().is_some_and(is_too_small) {
+                continue;
+            }
             if crowded.as_ref().is_some_and(|layout| choice.lines < layout.lines) {
                 break;
             }
@@ -299,9 +304,11 @@ impl Request {
         };
         let is_tight = room.gap(&wanted) < choice.detail.gap() * choice.type_size;
         let keeps_roles = count <= 6 && choice.lines == 1 && choice.type_size == self.types.0;
-        let allows_grid = choice.detail == Detail::Number
-            || choice.detail == Detail::Small && (self.islands.len() > 1 || keeps_roles);
-        if is_tight && allows_grid { room.grid(count) } else { wanted }
+        let is_last_resort =
+            self.islands.len() > 1 && !choice.has_margins && choice.type_size <= self.types.0.max(self.types.1 * 0.7);
+        let allows_grid =
+            choice.detail == Detail::Number || choice.detail == Detail::Small && (is_last_resort || keeps_roles);
+        if is_tight && allows_grid && !choice.has_margins { room.grid(count) } else { wanted }
     }
 
     /// Where somebody has put a server. During a partition its island decides.

@@ -1,7 +1,7 @@
 //! A server: a disc with its number, its role and its timer. The role is also an outline, so nothing depends on colour.
 
 use super::Canvas;
-use super::layout::{CLEARANCE, CROWN, Detail};
+use super::layout::{CLEARANCE, CROWN};
 use super::regions::Regions;
 use super::site_plan::ROW;
 use crate::action::{Action, Target};
@@ -96,8 +96,8 @@ impl Canvas<'_> {
         if self.has_crown(server) {
             group.add(self.crown(server, disc));
         }
-        if self.marks.has_controls && self.layout.detail == Detail::Large {
-            group.add(self.power_button(server).at(point(radius * 1.02, -radius * 0.55)));
+        if self.marks.has_controls && radius >= FINGER {
+            group.add(self.power_button(server).at(point(radius * 0.87 + self.size * 0.35, -radius * 0.55)));
         }
         if let Some(row) = rows.first()
             && candidate(server).is_some()

@@ -71,7 +71,7 @@ impl Canvas<'_> {
     /// The messages that become tokens, the most important first, and the others.
     fn by_relevance<'f>(&self, mut flights: Vec<&'f Flight>) -> (Vec<&'f Flight>, Vec<&'f Flight>) {
         order::sort_by_key(&mut flights, |flight| (flight.due, flight.id));
-        let mut relevance = Relevance::new(self.scene.view);
+        let relevance = Relevance::new(self.scene.view);
         let mut links = BTreeSet::new();
 
         // A link has room for one token in each direction.
