@@ -39,6 +39,18 @@ pub fn fit(text: &str, size: f64, room: f64) -> String {
     format!("{}…", kept.collect::<String>().trim_end())
 }
 
+/// The start and the end of a text in `room` type sizes. Names and addresses often differ only at their end.
+pub fn fit_ends(text: &str, room: f64) -> String {
+    if width(text, 1.0) <= room {
+        return text.into();
+    }
+
+    let starts = text.char_indices().rev().map(|(at, _)| at);
+    let start = starts.take_while(|at| width(&text[*at..], 1.0) <= (room - 1.0) * 0.65).last().unwrap_or(text.len());
+    let end = &text[start..];
+    fit(text, 1.0, room - width(end, 1.0)) + end
+}
+
 /// The first of these texts that has room, or else the last one, shortened.
 pub fn first_fitting(texts: &[&str], size: f64, room: f64) -> String {
     let fitting = texts.iter().find(|text| width(text, size) <= room).or(texts.last());

@@ -154,7 +154,7 @@ impl Canvas<'_> {
             Some(value) => value,
             None => &whole,
         };
-        text::fit(words, 1.0, LONGEST_TOKEN)
+        text::fit_ends(words, LONGEST_TOKEN)
     }
 
     /// A transaction that some server has, or has just had.

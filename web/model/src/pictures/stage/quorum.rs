@@ -178,7 +178,7 @@ impl Canvas<'_> {
     fn tally_words(&self, tally: &Tally) -> [String; 3] {
         let [long, short] = tally.kind.keys();
         let shortest = if tally.names.len() < tally.need { Key::QuorumNeeds } else { short };
-        let about = text::fit(&tally.about, 1.0, 8.0);
+        let about = text::fit_ends(&tally.about, 8.0);
         [long, short, shortest].map(|key| {
             self.scene.texts.fill(key, &[("have", &tally.names.len()), ("need", &tally.need), ("about", &about)])
         })

@@ -105,7 +105,7 @@ impl Canvas<'_> {
         epochs
     }
 
-    /// The number of each server, and a sign for older entries.
+    /// The number of each server, and signs for entries that are left out.
     fn numbers(&self, table: &Table<'_>, left: f64) -> Group {
         let size = table.type_size;
         let mut numbers = Group::new("numbers", "");
@@ -125,6 +125,10 @@ impl Canvas<'_> {
             let first = server.log.iter().find(|cell| self.shows_zxids() || !cell.transaction.is_session());
             if is_older(server.snapshot) || first.is_some_and(|cell| is_older(cell.zxid)) {
                 number.text("soft-text", point(row.left - size * 0.15, y), size, Anchor::End, "…");
+            }
+            let last = table.columns.last().and_then(|(column, _)| column.cell(server.id));
+            if table.has_newer && last.is_some_and(|cell| cell.zxid < server.logged) {
+                number.text("soft-text", point(row.right + size * 0.3, y), size, Anchor::End, "…");
             }
             numbers.add(number);
         }

@@ -2,10 +2,12 @@
 
 use super::common_zxid;
 use crate::drawing::{point, text};
+use crate::follow::reaction::Reaction;
 use crate::geometry::Area;
 use crate::live::knowledge;
 use crate::pictures::diagrams::logs::grid;
 use crate::pictures::diagrams::logs::grid::Column;
+use crate::pictures::islands::is_established;
 use crate::pictures::stage::Canvas;
 use zebu_core::id::ServerId;
 use zebu_core::typed::message::Transaction;
@@ -23,6 +25,8 @@ pub(super) struct Table<'a> {
     pub rows: Vec<(&'a ServerView, Area)>,
     /// Oldest first. Each reaches from the first to the last row.
     pub columns: Vec<(Column, Area)>,
+    /// Whether entries after the last column are left out.
+    pub has_newer: bool,
     pub type_size: f64,
 }
 
@@ -35,11 +39,18 @@ impl<'a> Table<'a> {
         area.left += longest_id.min(size * 2.5) + size * OLDER;
 
         let mut columns = worded_columns(canvas);
+        let newest = columns.last().map(|column| column.position);
         let room = area.width() - REMARKS * canvas.side_type();
         while columns.len() > 1 && columns.iter().map(|column| (width(column) + GAP) * size).sum::<f64>() > room {
-            columns.remove(0);
+            // The entry whose ACKs are counted stays in sight. Those that queue behind it wait for room.
+            if is_counted(canvas, &columns[0]) {
+                columns.pop();
+            } else {
+                columns.remove(0);
+            }
         }
 
+        let has_newer = columns.last().map(|column| column.position) != newest;
         let mut left = area.left;
         let mut placed = Vec::new();
         for column in columns {
@@ -48,9 +59,9 @@ impl<'a> Table<'a> {
             placed.push((column, own));
         }
 
-        area.right = left - GAP * size;
+        area.right = if has_newer { left + size * 0.6 } else { left - GAP * size };
         let rows = servers.iter().map(|server| (server, area.take_top(pitch))).collect();
-        Table { rows, columns: placed, type_size: size }
+        Table { rows, columns: placed, has_newer, type_size: size }
     }
 
     pub fn row(&self, id: ServerId) -> Option<Area> {
@@ -89,6 +100,14 @@ fn is_old_session(canvas: &Canvas<'_>, column: &Column) -> bool {
     let matters =
         |server: &ServerView| server.logged == zxid || server.outstanding.iter().any(|(open, _)| *open == zxid);
     canvas.transaction_at(zxid).is_some_and(Transaction::is_session) && !canvas.scene.view.servers.iter().any(matters)
+}
+
+fn is_counted(canvas: &Canvas<'_>, column: &Column) -> bool {
+    let leader =
+        canvas.scene.view.servers.iter().filter(|server| is_established(server)).max_by_key(|server| server.epoch);
+    let followed = canvas.reaction().and_then(Reaction::zxid);
+    let counted = followed.or_else(|| Some(leader?.outstanding.first()?.0));
+    column.cells.iter().any(|(_, cell)| Some(cell.zxid) == counted)
 }
 
 fn width(column: &Column) -> f64 {

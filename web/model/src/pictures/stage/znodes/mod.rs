@@ -188,7 +188,7 @@ impl<'a> Canvas<'a> {
 impl Words {
     /// `room` is in type sizes.
     fn new(znode: &ZnodeView, room: f64) -> Words {
-        Words { name: names::shortened(names::name(&znode.path), room), value: text::fit(&znode.data, 1.0, room) }
+        Words { name: names::shortened(names::name(&znode.path), room), value: text::fit_ends(&znode.data, room) }
     }
 
     /// In type sizes.
