@@ -163,6 +163,18 @@ impl Waves {
             TraceEvent::Sent { message, .. } if message.kind == MessageKind::Ack => {
                 self.next_of_write(WriteStep::Acks, message.subject.zxid()?)
             }
+            // Its ephemeral znodes go, although its transaction has no waves.
+            TraceEvent::Note { what: closed @ ProtocolEvent::SessionClosed { .. }, .. } => {
+                let commits =
+                    of_move.iter().any(|other| matches!(note_of(&other.event), Some(ProtocolEvent::Acked { .. })));
+                (commits && self.open_at(record.at).all(|wave| wave.note() != Some(closed))).then_some(WaveKind::Other)
+            }
+            // The halt says why.
+            TraceEvent::Stopped { .. }
+                if of_move.iter().any(|other| matches!(other.event, TraceEvent::Halted { .. })) =>
+            {
+                None
+            }
             event if importance(event) < Importance::Step || self.is_side_effect(record) => None,
             _ if is_intervention(record) => Some(WaveKind::Intervention),
             event => self.open_at(record.at).all(|wave| !is_like(&wave.event, event)).then_some(WaveKind::Other),

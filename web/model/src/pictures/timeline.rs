@@ -143,7 +143,10 @@ fn faults(history: &History) -> Vec<Fault> {
     for entry in history.entries() {
         let Some((key, server)) = fault_of(&entry.what, &mut stopped) else { continue };
         match faults.last_mut() {
-            Some(last) if last.moment == entry.event && last.key == key => last.servers.extend(server),
+            Some(last) if last.moment == entry.event && last.key == key => {
+                last.servers.extend(server);
+                last.servers.dedup();
+            }
             _ => faults.push(Fault { moment: entry.event, key, servers: Vec::from_iter(server) }),
         }
     }

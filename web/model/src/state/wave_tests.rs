@@ -91,7 +91,7 @@ fn each_step_of_a_write_stops_with_its_messages_in_flight() {
 
         for (headline, kind) in [
             ("The leader proposes /x=27.", MessageKind::Proposal),
-            ("Followers store /x=27, and confirm it.", MessageKind::Ack),
+            ("Followers store /x=27, and confirm (ACK).", MessageKind::Ack),
             ("A majority confirms: /x=27 is committed.", MessageKind::Commit),
         ] {
             assert_eq!(step(&mut state), headline);
@@ -197,7 +197,8 @@ fn the_messages_of_every_protocol_have_short_labels_without_the_names_of_packets
 
             for flight in &state.view().flights {
                 let label = Wording { texts: &state.texts, view: state.view() }.label(&flight.message);
-                let capitals = label.matches(char::is_uppercase).count();
+                // The course teaches the word ACK.
+                let capitals = label.trim_start_matches("ACK ").matches(char::is_uppercase).count();
                 assert!(
                     (2..=20).contains(&label.len()) && capitals <= 1 && !label.contains(['{', ':']),
                     "{protocol}: {label}"

@@ -146,3 +146,27 @@ fn an_election_beside_the_old_leader_has_its_phase_and_its_count() {
         assert!(shown(&state).contains("votes for"), "{}", shown(&state));
     }
 }
+
+#[test]
+fn of_many_open_writes_the_counted_one_is_in_the_logs() {
+    let mut state = elected("servers=3");
+    done(&mut state, 3, "create /x old");
+    (1..=8).for_each(|host| ask(&mut state, 0, 3, &format!("set /x mmmmmhost-{host}")));
+    step_until(&mut state, |state| state.view().servers[2].outstanding.len() == 8);
+
+    let logs = words_of(&picture(&state), "stage-logs").concat();
+    assert!(place(&picture(&state), "3-1:3").is_some() && logs.contains("t-1|") && logs.contains("t-2|"), "{logs}");
+}
+
+#[test]
+fn step_stops_where_a_session_takes_its_znode_with_it() {
+    let mut state = elected("servers=3");
+    done(&mut state, 3, "create -e /lock me");
+    state.act(Action::Command(Command::KillClient { client: zebu_core::sim::command::ClientId(0) }));
+
+    while words_of(&picture(&state), "stage-znode").contains(&"lock".into()) {
+        state.act(Action::NextWave);
+        state.skip_travel();
+        assert!(state.notice.is_none());
+    }
+}
