@@ -58,7 +58,7 @@ fn phases_of(protocol: Protocol) -> &'static [Key] {
         Protocol::Raft { .. } => &[Key::StripElection, Key::StripReplication],
         Protocol::TwoPhaseCommit => &[Key::StripVoting, Key::StripDecision],
         Protocol::ThreePhaseCommit => &[Key::StripVoting, Key::StripPreCommit, Key::StripDecision],
-        Protocol::Paxos { .. } => &[Key::StripPromise, Key::StripAccept, Key::StripChosen],
+        Protocol::Paxos { .. } => &[Key::StripPromise, Key::StripAccept, Key::StripLearn],
     }
 }
 
@@ -100,7 +100,7 @@ fn phase_of_server(protocol: Protocol, server: &ServerView) -> Option<Key> {
         Stage::Committed | Stage::Aborted => Key::StripDecision,
         Stage::Preparing | Stage::Promised => Key::StripPromise,
         Stage::Proposing | Stage::Accepted => Key::StripAccept,
-        Stage::Chosen => Key::StripChosen,
+        Stage::Chosen => Key::StripLearn,
         Stage::Electing => Key::StripElection,
         Stage::Discovery => Key::StripEpoch,
         Stage::Synchronising => Key::StripSynchronisation,

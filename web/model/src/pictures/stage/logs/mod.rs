@@ -63,7 +63,7 @@ impl Canvas<'_> {
         let mut key = Group::new("key", "e0");
         let mut end = point(row.right, row.middle().y);
 
-        for (state, _, meaning) in [Status::Proposed, Status::Applied].map(look) {
+        for (state, meaning) in [(EntryState::Proposed, Key::StageKeyOpen), (EntryState::Committed, Key::LogsApplied)] {
             let words = t.t(meaning);
             key.text("soft-text", end, size, Anchor::End, &words);
             end.x -= text::width(&words, size) + size * 0.8;
