@@ -41,8 +41,8 @@ pub fn fit(text: &str, size: f64, room: f64) -> String {
 
 /// The start and the end of a text in `room` type sizes. Names and addresses often differ only at their end.
 pub fn fit_ends(text: &str, room: f64) -> String {
-    if width(text, 1.0) <= room {
-        return text.into();
+    if width(text, 1.0) <= room || text.ends_with('…') {
+        return fit(text, 1.0, room);
     }
 
     let starts = text.char_indices().rev().map(|(at, _)| at);

@@ -14,9 +14,9 @@ use zebu_core::typed::view::protocol::{Fact, Role, Stage};
 use zebu_core::typed::view::{DisplayState, LogCell, ProtocolView, ServerView};
 
 /// The length of a write that every token has room for.
-const SHORT_WRITE: usize = 7;
+const SHORT_WRITE: usize = 8;
 /// In type sizes.
-const LONGEST_TOKEN: f64 = 6.5;
+const LONGEST_TOKEN: f64 = 8.0;
 
 /// The znode that the story is about: the one that the lesson names, or else the one that was written last.
 pub fn subject(scene: &Scene<'_>) -> Option<String> {

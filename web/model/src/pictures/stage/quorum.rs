@@ -95,7 +95,8 @@ impl Canvas<'_> {
         let width = row.width() / tallies.len() as f64;
         for (index, tally) in tallies.iter().enumerate() {
             let area = Area::new(row.left + width * index as f64, row.top, width, row.height());
-            group.add(self.tally(index, tally, area, self.small_type(), None));
+            let size = if width > self.size * 32.0 { self.size } else { self.small_type() };
+            group.add(self.tally(index, tally, area, size, None));
         }
         group
     }

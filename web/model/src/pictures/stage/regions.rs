@@ -11,7 +11,7 @@ pub(super) const TITLE: f64 = 1.5;
 pub(super) const EPOCHS: f64 = 1.3;
 pub(super) const COUNT: f64 = 2.1;
 /// The least and the greatest height of a log.
-const LOG: (f64, f64) = (1.35, 2.2);
+const LOG: (f64, f64) = (1.35, 2.9);
 /// The least height of the znodes, and that of two compared votes, which take their place.
 const ZNODES: f64 = 5.0;
 pub(super) const COMPARISON: f64 = 6.1;
@@ -84,7 +84,7 @@ impl Regions {
 
         self.servers.right = side.left - size * 1.2;
         self.phases = parts.phases.then(|| side.take_top(PHASES * size));
-        let for_logs = if parts.znodes { spare * 0.65 } else { spare };
+        let for_logs = if parts.znodes { spare * 0.6 } else { spare };
         self.logs = parts.logs.then(|| side.take_top(needs.logs(for_logs) * size));
         side.top += (spare * 0.1).min(0.6) * size;
         self.znodes = parts.znodes.then_some(side);

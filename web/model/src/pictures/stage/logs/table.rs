@@ -34,11 +34,14 @@ impl<'a> Table<'a> {
     pub fn new(canvas: &Canvas<'a>, mut area: Area) -> Table<'a> {
         let servers = &canvas.scene.view.servers;
         let pitch = area.height() / servers.len() as f64;
-        let size = (pitch / 1.45).min(canvas.regions.type_size).max(canvas.scene.smallest_type);
+        let mut columns = worded_columns(canvas);
+
+        // A few short logs get larger type.
+        let usual = (pitch / 1.45).min(canvas.regions.type_size).max(canvas.scene.smallest_type);
+        let needed = columns.iter().map(|column| width(column) + GAP).sum::<f64>() + OLDER + ENTRY;
+        let size = ((area.width() - REMARKS * canvas.side_type()) / needed).min(pitch / 2.0).max(usual);
         let longest_id = servers.iter().map(|server| text::width(&server.id.to_string(), size)).fold(0.0, f64::max);
         area.left += longest_id.min(size * 2.5) + size * OLDER;
-
-        let mut columns = worded_columns(canvas);
         let newest = columns.last().map(|column| column.position);
         let room = area.width() - REMARKS * canvas.side_type();
         while columns.len() > 1 && columns.iter().map(|column| (width(column) + GAP) * size).sum::<f64>() > room {
@@ -69,7 +72,11 @@ impl<'a> Table<'a> {
     }
 
     pub fn cell(&self, row: Area, column: Area) -> Area {
-        Area::around(point(column.middle().x, row.middle().y), column.width(), row.height() * 0.82)
+        Area::around(
+            point(column.middle().x, row.middle().y),
+            column.width(),
+            (row.height() * 0.82).min(self.type_size * 1.9),
+        )
     }
 }
 
@@ -97,9 +104,12 @@ fn worded_columns(canvas: &Canvas<'_>) -> Vec<Column> {
 /// decide an election.
 fn is_old_session(canvas: &Canvas<'_>, column: &Column) -> bool {
     let Some(zxid) = common_zxid(column) else { return false };
-    let matters =
-        |server: &ServerView| server.logged == zxid || server.outstanding.iter().any(|(open, _)| *open == zxid);
-    canvas.transaction_at(zxid).is_some_and(Transaction::is_session) && !canvas.scene.view.servers.iter().any(matters)
+    let servers = &canvas.scene.view.servers;
+    let is_outgrown = column.cells.len() == servers.len() && servers.iter().any(|server| server.logged > zxid);
+    let matters = |server: &ServerView| {
+        (server.logged == zxid && !is_outgrown) || server.outstanding.iter().any(|(open, _)| *open == zxid)
+    };
+    canvas.transaction_at(zxid).is_some_and(Transaction::is_session) && !servers.iter().any(matters)
 }
 
 fn is_counted(canvas: &Canvas<'_>, column: &Column) -> bool {

@@ -11,8 +11,8 @@ use zebu_core::wire::client::Request;
 
 /// In type sizes.
 pub(super) const HEIGHT: f64 = 1.55;
-/// The most characters of a value that are read.
-const VALUE_LENGTH: usize = 24;
+/// The most characters of a value that are shown, as in an entry.
+const VALUE_LENGTH: usize = 12;
 
 impl Canvas<'_> {
     /// The sign around its origin, and its width. `write` is the text in the box of a write.

@@ -25,13 +25,13 @@ const LONGEST_LABEL: f64 = 13.0;
 const LONGEST_WRITE: f64 = 4.5;
 /// Shares of the way while a message is followed: where the others wait, and where it ends.
 const WAITING: f64 = 0.12;
-const ARRIVED: f64 = 0.9;
+const ARRIVED: f64 = 0.8;
 
 impl Canvas<'_> {
     pub(in crate::pictures::stage) fn traffic(&self) -> Traffic {
         let mut traffic = Traffic {
             taken: self.taken.clone(),
-            type_size: self.side_type().min(self.size),
+            type_size: if self.scene.options.follows { self.size } else { self.side_type().min(self.size) },
             shortest_sync: self.scene.world.spec().disk_sync.min_us as f64,
             ..Traffic::default()
         };
@@ -58,7 +58,7 @@ impl Canvas<'_> {
                 token.class.push_str(" is-receded");
                 // It would stand on the followed one.
                 if [(own.from, own.to), (own.to, own.from)].contains(&(flight.from, flight.to)) {
-                    token.way.held = Some(if own.from == flight.from { 0.0 } else { 0.55 });
+                    token.way.held = Some(if own.from == flight.from { 0.0 } else { 0.7 });
                 }
             }
             traffic.tokens.push(token);

@@ -68,9 +68,15 @@ impl<'a> Canvas<'a> {
                 &text::fit(&note, self.side_type(), area.width()),
             );
         }
-        if nodes.len() == 1 && self.lists_all_znodes() {
+        if nodes.len() == 1 && nodes[0].znode.data.is_empty() && self.lists_all_znodes() {
             let at = point(body.left + size * 2.2, body.middle().y);
-            group.text("soft-text", at, self.side_type(), Anchor::Start, &t.t(Key::ServerNoData));
+            group.text(
+                "soft-text",
+                at,
+                self.side_type(),
+                Anchor::Start,
+                &self.value(server, self.side_type(), body.right - at.x).0,
+            );
         }
         self.add_tree(&mut group, server, &nodes, body);
         group
