@@ -182,7 +182,7 @@ impl Waves {
     }
 
     fn advances_failover(&self, step: FailoverStep, record: &TraceRecord) -> bool {
-        use ProtocolEvent::{Elected, EpochProposed, Established, QuorumOfVotes, VoteAdopted};
+        use ProtocolEvent::{Elected, EpochProposed, Established, JoinsLeader, QuorumOfVotes, VoteAdopted};
 
         let latest = self.open_at(record.at).find_map(|wave| match wave.kind {
             WaveKind::Failover(reached) => Some((reached, wave.note())),
@@ -192,6 +192,8 @@ impl Waves {
 
         match (note, note_of(&record.event)) {
             (_, Some(Elected { .. } | EpochProposed { .. } | Established { .. })) => true,
+            // The others have recovered, so this server takes the steps alone.
+            (_, Some(JoinsLeader { .. })) if reached == FailoverStep::Serving => true,
             // A majority doesn't last if a better vote turns up.
             (Some(QuorumOfVotes { vote: counted, .. }), Some(VoteAdopted { vote, .. })) => vote > counted,
             _ if step == FailoverStep::FirstVotes => reached > FailoverStep::BetterVotes,

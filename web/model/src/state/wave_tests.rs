@@ -84,6 +84,17 @@ fn a_failover_takes_about_ten_steps_and_the_return_of_the_leader_fewer() {
 }
 
 #[test]
+fn a_server_that_returns_at_the_end_of_a_recovery_has_its_own_steps() {
+    let mut state = settled("servers=5");
+    let server = stop_leader(&mut state);
+    assert!((0..12).any(|_| step(&mut state).contains("accepts writes")));
+
+    state.act(Action::Command(Command::Restart { server }));
+    let headlines = steps(&mut state);
+    assert_eq!(headlines.last(), Some(&format!("Server {server} is up to date, and serves clients.")));
+}
+
+#[test]
 fn each_step_of_a_write_stops_with_its_messages_in_flight() {
     for servers in [3, 5, 9] {
         let mut state = with_client(&format!("servers={servers}"));
