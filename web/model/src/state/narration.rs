@@ -80,6 +80,13 @@ impl<'a> Narrator<'a> {
             return Caption { text, why };
         }
 
+        // A puzzle goes from event to event, because the right moment can lie within a wave.
+        if self.playback.referee().is_some()
+            && let Some(caption) = self.caption_of_event()
+        {
+            return caption;
+        }
+
         let progress = match wave.kind {
             _ if self.details => self.last_event(&text),
             WaveKind::Write(WriteStep::Acks, zxid, _) => self.count_of_acks(zxid),
@@ -90,9 +97,13 @@ impl<'a> Narrator<'a> {
         Caption { text, why: progress.unwrap_or(why) }
     }
 
+    fn caption_of_event(self) -> Option<Caption> {
+        captions::caption(self.texts, &self.caption_entry()?.what, self.playback.quorum())
+    }
+
     /// In the protocol's own terms, unless that is the headline already.
     fn last_event(self, headline: &str) -> Option<String> {
-        let Caption { text, why } = captions::caption(self.texts, &self.caption_entry()?.what, self.playback.quorum())?;
+        let Caption { text, why } = self.caption_of_event()?;
         (text != headline).then(|| format!("{text} {why}"))
     }
 
