@@ -60,12 +60,12 @@ test('the classroom mode never makes the servers smaller', async () => {
         const svg = document.querySelector('.stage-box .drawing');
         return Math.abs(svg.viewBox.baseVal.width - svg.clientWidth) < 2;
       });
-      return Number(await lab.page.locator('.server .server-frame').first().getAttribute('width'));
+      return Number(await lab.page.locator('.server .server-frame').first().getAttribute('r'));
     };
     const before = await radius();
     await lab.page.keyboard.press('s');
     await lab.page.locator('[data-mode="stage"]').waitFor();
     const after = await radius();
-    assert.ok(after >= before, `${viewport.width}: from ${before} to ${after} px`);
+    assert.ok(before > 0 && after >= before, `${viewport.width}: from ${before} to ${after} px`);
   }
 });

@@ -94,15 +94,17 @@ test('a loop around two servers cuts them off in one command, and one undo heals
   const digest = await lab.text('digest');
   await lab.page.keyboard.press('g');
   const sheet = await lab.page.locator('.lasso').boundingBox();
-  // The ring stands with server 1 on top: a loop around the right half holds some and not all.
-  const points = [[0.52, 0.05], [0.99, 0.05], [0.99, 0.95], [0.52, 0.95]].map(([x, y]) => [sheet.x + sheet.width * x, sheet.y + sheet.height * y]);
+  // The ring stands with server 1 on top: two servers are to the right of it.
+  const top = await lab.page.locator('.server[data-key="1"] .server-frame').boundingBox();
+  const left = (top.x + top.width - sheet.x) / sheet.width;
+  const points = [[left, 0.05], [0.99, 0.05], [0.99, 0.95], [left, 0.95]].map(([x, y]) => [sheet.x + sheet.width * x, sheet.y + sheet.height * y]);
   await lab.page.mouse.move(...points[0]);
   await lab.page.mouse.down();
   for (const point of points.slice(1)) await lab.page.mouse.move(...point, { steps: 6 });
   await lab.page.mouse.up();
   await lab.page.locator('.lasso').waitFor({ state: 'detached' });
   const cut = await cutSquares(lab);
-  assert.ok(cut >= 8, `${cut} squares are cut`);
+  assert.equal(cut, 6 * 3, 'six links, with a square for each direction and one for both');
   await lab.page.keyboard.press('u');
   await lab.page.waitForFunction((d) => document.querySelector('[data-testid="digest"]').textContent === d, digest);
   assert.equal(await cutSquares(lab), 0);
@@ -147,7 +149,7 @@ test('a right click on a flying message opens its menu', async () => {
   await lab.send('create /a 1', leader.id);
   await flying(lab, /^Actions for PROP/);
   await lab.still();
-  const packet = lab.page.locator('.packet[data-message]:not([display="none"]):not(.tick) rect').first();
+  const packet = lab.page.locator('.packet rect').first();
   await packet.dispatchEvent('contextmenu', { bubbles: true });
   await lab.page.locator('.menu').getByRole('button', { name: 'Hold' }).waitFor();
 });

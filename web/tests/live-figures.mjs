@@ -54,10 +54,10 @@ async function compareOrder(lab, servers, killedAt) {
   const lines = IDS.flatMap((id) => servers[id - 1].output().split('\n').map((line) => [line, id]));
   const logged = lines.filter(([line]) => line > killedAt).sort()
     .flatMap(([line, id]) => MILESTONES.filter(([, inLog]) => inLog.test(line)).map(([name]) => `${id} ${name}`));
-  await lab.page.getByRole('tab', { name: 'Events' }).click();
+  await lab.panel('events');
   await lab.page.locator('.events').waitFor();
   const events = await lab.page.locator('.events .what').allTextContents();
-  await lab.page.getByRole('tab', { name: /^Server/ }).click();
+  await lab.page.locator('[data-opens="events"]').dispatchEvent('click');
   const shown = events.reverse()
     .flatMap((text) => MILESTONES.filter(([, , onPage]) => onPage.test(text)).map(([name]) => `${/\d+/.exec(text)} ${name}`));
   const last = shown.slice(-logged.length);

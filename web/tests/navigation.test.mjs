@@ -43,6 +43,7 @@ test('the course leaves the classroom and the comparison as they were', async ()
   await lab.key('k');
   await lab.key('s');
   const before = [await hash(lab), await lab.servers()];
+  await lab.tools();
   await page.getByRole('button', { name: 'Course', exact: true }).click();
   await page.goBack();
   await page.getByRole('dialog').waitFor({ state: 'detached' });

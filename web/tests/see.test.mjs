@@ -37,7 +37,7 @@ test('what a server is stands on it in words and numbers, and its phases along t
   await lab.press('Packet names and zxids');
   await lab.page.locator('[data-moving]').waitFor({ state: 'detached' });
   for (const server of await lab.servers()) {
-    const last = (entries) => lab.page.locator(`.server[data-key="${server.id}"] ${entries} text`).last().textContent();
+    const last = (entries) => lab.page.locator(`.stage-logs ${entries}[data-key^="${server.id}-"] text`).last().textContent();
     assert.deepEqual([await last('.entry'), await last('.is-committed')], [server.logged, server.committed], `${server.id}`);
   }
   await lab.panel('timeline');
@@ -86,11 +86,11 @@ test('votes are labelled, a meter counts them, the board names the comparison th
   await lab.view('servers');
   assert.ok(await lab.page.locator('.quorum-answer').count(), 'a vote is in the meter');
   let labels = [];
-  const votes = () => labels.some((label) => /^VOTE \d$/.test(label));
+  const votes = () => labels.some((label) => /^vote for \d$/.test(label));
   for (let i = 0; i < 40 && !votes(); i += 1) {
     await lab.press('One event forward');
     await settle(lab);
-    labels = await lab.page.locator('.packet:not([display="none"]) text').allTextContents();
+    labels = await lab.page.locator('.wave-label text').allTextContents();
   }
   assert.ok(votes(), JSON.stringify(labels));
 });
@@ -129,7 +129,7 @@ test('nothing lies on what is written on a message', async () => {
     const look = () => lab.page.evaluate(() => {
       const [covered, stage] = [[], document.querySelector('.stage-box .drawing').getBoundingClientRect()];
       let seen = 0;
-      for (const packet of document.querySelectorAll('.packet:is(.request, .reply)[data-shown="whole"]:not([display="none"])')) {
+      for (const packet of document.querySelectorAll('.packet')) {
         const box = packet.querySelector('rect').getBoundingClientRect();
         for (const share of [0.15, 0.5, 0.85]) {
           const [x, y] = [box.x + box.width * share, box.y + box.height / 2];
@@ -373,7 +373,7 @@ test('everything by keyboard, the live region speaks', async () => {
 test('roles and stages are told apart without colour', async () => {
   const lab = await passage('leader-in-minority', 4);
   await lab.page.addStyleTag({ content: 'html { filter: grayscale(1); }' });
-  const look = (kind) => lab.page.locator(`.stage-box .entry.${kind} > rect`).first().evaluate((box) => getComputedStyle(box).strokeDasharray);
+  const look = (kind) => lab.page.locator(`.stage-logs [data-key="entries"] .entry.${kind} > rect`).first().evaluate((box) => getComputedStyle(box).strokeDasharray);
   assert.notEqual(await look('is-proposed'), await look('is-committed'));
   const words = await lab.page.locator('.server-role').allTextContents();
   assert.ok(words.includes('leader') && words.some((w) => /follows/.test(w)));
@@ -389,8 +389,8 @@ test('with reduced motion a message stands in at most three places', async () =>
       const now = await new Promise((done) => requestAnimationFrame(done));
       left -= Math.min(now - last, 100);
       last = now;
-      for (const packet of document.querySelectorAll('.packet:not([display="none"])')) {
-        const name = `${packet.querySelector('text')?.textContent}`;
+      for (const packet of document.querySelectorAll('.packet')) {
+        const name = packet.dataset.key;
         const at = packet.getAttribute('transform');
         if (!name || !at) continue;
         if (!seen.has(name)) seen.set(name, new Set());
@@ -408,14 +408,12 @@ test('with reduced motion a message stands in at most three places', async () =>
       const now = await new Promise((done) => requestAnimationFrame(done));
       left -= Math.min(now - last, 100);
       last = now;
-      for (const p of document.querySelectorAll('.packet:not([display="none"])')) all.add(p.getAttribute('transform'));
+      for (const p of document.querySelectorAll('.packet')) all.add(p.getAttribute('transform'));
     }
     return all.size;
   });
   assert.ok(places.length > 0 && moved > 60, `${places.length} messages, ${moved} places when gliding`);
-  // The same message may be in transit on several links: three places for each.
-  const links = 20 * 3 * 3;
-  assert.ok(places.every((n) => n <= links), `${places}`);
+  assert.ok(places.every((n) => n <= 3), `${places}`);
 });
 
 test('the language changes without a reload, and the theme follows the system and the button', async () => {

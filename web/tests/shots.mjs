@@ -154,7 +154,7 @@ async function writing(lab) {
   await lab.speed(-2);
   await lab.pause();
   await lab.send('set /b 2', second.id);
-  for (let step = 0; step < 60 && !(await lab.page.getByText(`Server ${second.id} proposes`).count()); step += 1) {
+  for (let step = 0; step < 60 && !(await lab.page.getByText('The leader proposes').count()); step += 1) {
     await lab.press('One event forward');
     await lab.page.waitForTimeout(30);
   }
