@@ -68,7 +68,7 @@ impl Canvas<'_> {
             TraceEvent::ProtocolStep { what, .. } => what.kind == StepKind::Established && what.number() == Some(epoch),
             _ => false,
         };
-        epoch > Epoch(1) && self.scene.recent.iter().any(|entry| establishes(&entry.what))
+        epoch > Epoch(1) && self.since_last_fault().iter().any(|entry| establishes(&entry.what))
     }
 
     /// The number of running voters and what it means on the left, the epoch on the right.

@@ -183,7 +183,7 @@ impl Canvas<'_> {
     }
 
     /// Steps take little time of the run, so what was before the last fault is still recent. But it is no news.
-    fn since_last_fault(&self) -> &[Entry] {
+    pub(super) fn since_last_fault(&self) -> &[Entry] {
         let is_fault = |entry: &Entry| {
             matches!(
                 *entry.what,

@@ -19,9 +19,8 @@ impl Canvas<'_> {
     pub(super) fn phases(&self, islands: &[Island<'_>], area: Area) -> Group {
         let t = self.scene.texts;
         let protocol = self.scene.world.spec().protocol;
-        let current = self
-            .strongest(islands)
-            .and_then(|island| phase_of_island(protocol, island, island.is_electing(&self.rule)));
+        let phase_of = |island: &Island<'_>| phase_of_island(protocol, island, island.is_electing(&self.rule));
+        let current = self.strongest(islands).into_iter().chain(islands).find_map(phase_of);
 
         let mut names: Vec<_> = phases_of(protocol).iter().map(|key| (*key, t.t(*key))).collect();
         let needed: f64 = names.iter().map(|(_, name)| text::width(name, 1.0) + PADDING + ARROW).sum();

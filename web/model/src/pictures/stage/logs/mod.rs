@@ -36,7 +36,7 @@ impl Canvas<'_> {
         let mut logs = Group::new("logs", "stage-logs");
         logs.add(self.part_title(&self.scene.texts.t(Key::StageLogs), View::Logs, title));
         if !table.columns.is_empty() {
-            logs.groups.extend(self.entry_key(title).map(Into::into));
+            logs.add(self.entry_key(&table, title));
         }
         logs.add(self.remarks(islands, &table, area.right));
         logs.add(self.epochs(&table, heading));
@@ -56,23 +56,36 @@ impl Canvas<'_> {
             || matches!(self.topic(), Some(Topic::Election | Topic::Recovery))
     }
 
-    /// What a filled and a dashed entry mean, at the end of the title's row. `None` without room.
-    fn entry_key(&self, row: Area) -> Option<Group> {
+    /// What the looks of entries mean, at the end of the title's row, as far as there is room.
+    fn entry_key(&self, table: &Table<'_>, row: Area) -> Group {
         let t = self.scene.texts;
-        let size = (self.regions.type_size * 0.8).max(self.scene.smallest_type);
+        let size = (self.regions.type_size * 0.75).max(self.scene.smallest_type);
+        let after_title = row.left + (text::width(&t.t(Key::StageLogs), 1.0) + 1.2) * self.side_type();
+        let has_snapshot = table
+            .columns
+            .iter()
+            .flat_map(|(column, _)| &column.cells)
+            .any(|(_, cell)| cell.status == Status::InSnapshot);
+        let snapshot = has_snapshot.then_some((EntryState::InSnapshot, Key::LogsSnapshot));
+
         let mut key = Group::new("key", "e0");
         let mut end = point(row.right, row.middle().y);
-
-        for (state, meaning) in [(EntryState::Proposed, Key::StageKeyOpen), (EntryState::Committed, Key::LogsApplied)] {
+        for (state, meaning) in [(EntryState::Proposed, Key::StageKeyOpen)]
+            .into_iter()
+            .chain(snapshot)
+            .chain([(EntryState::Committed, Key::LogsApplied)])
+        {
             let words = t.t(meaning);
-            key.text("soft-text", end, size, Anchor::End, &words);
-            end.x -= text::width(&words, size) + size * 0.8;
-            key.add(parts::entry(meaning.name(), Area::around(end, size * 1.1, size * 0.8), size * 0.6, state, ""));
-            end.x -= size * 1.3;
-        }
+            let sample = Area::around(end.moved(-text::width(&words, size) - size * 0.6, 0.0), size * 1.1, size * 0.8);
+            if sample.left < after_title {
+                break;
+            }
 
-        let title = (text::width(&t.t(Key::StageLogs), 1.0) + 1.5) * self.side_type();
-        (end.x >= row.left + title).then_some(key)
+            key.text("soft-text", end, size, Anchor::End, &words);
+            key.add(parts::entry(meaning.name(), sample, size * 0.6, state, ""));
+            end.x = sample.left - size * 0.6;
+        }
+        key
     }
 
     /// The name of each epoch, above its columns.
@@ -86,8 +99,8 @@ impl Canvas<'_> {
         for (index, run) in runs.enumerate() {
             let (Some((column, first)), Some((_, last))) = (run.first(), run.last()) else { continue };
             let Some(epoch) = epoch_of(column) else { continue };
-            let is_last = table.columns.last().is_some_and(|(_, area)| area == last);
-            let right = if is_last { heading.right } else { last.right };
+            let next = table.columns.iter().find(|(_, area)| area.left > last.left);
+            let right = next.map_or(heading.right, |(_, area)| area.left - size * 0.3);
             // The first name may begin above the servers' numbers.
             let room = right - if index == 0 { heading.left } else { first.left };
 

@@ -9,7 +9,7 @@ use crate::pictures::diagrams::logs::grid;
 use crate::pictures::diagrams::logs::grid::Column;
 use crate::pictures::islands::is_established;
 use crate::pictures::stage::Canvas;
-use zebu_core::id::ServerId;
+use zebu_core::id::{ServerId, Zxid};
 use zebu_core::typed::message::Transaction;
 use zebu_core::typed::view::ServerView;
 
@@ -17,8 +17,9 @@ use zebu_core::typed::view::ServerView;
 const OLDER: f64 = 1.4;
 const REMARKS: f64 = 8.2;
 const GAP: f64 = 0.28;
-/// The least width of an entry.
+/// The least width of an entry, and of an epoch.
 const ENTRY: f64 = 2.3;
+const EPOCH: f64 = 4.6;
 
 pub(super) struct Table<'a> {
     /// Each row reaches from the first to the last column.
@@ -38,13 +39,13 @@ impl<'a> Table<'a> {
 
         // A few short logs get larger type.
         let usual = (pitch / 1.45).min(canvas.regions.type_size).max(canvas.scene.smallest_type);
-        let needed = columns.iter().map(|column| width(column) + GAP).sum::<f64>() + OLDER + ENTRY;
+        let needed = pitches(&columns).iter().sum::<f64>() + OLDER + ENTRY;
         let size = ((area.width() - REMARKS * canvas.side_type()) / needed).min(pitch / 2.0).max(usual);
         let longest_id = servers.iter().map(|server| text::width(&server.id.to_string(), size)).fold(0.0, f64::max);
         area.left += longest_id.min(size * 2.5) + size * OLDER;
         let newest = columns.last().map(|column| column.position);
         let room = area.width() - REMARKS * canvas.side_type();
-        while columns.len() > 1 && columns.iter().map(|column| (width(column) + GAP) * size).sum::<f64>() > room {
+        while columns.len() > 1 && pitches(&columns).iter().sum::<f64>() * size > room {
             // The entry whose ACKs are counted stays in sight. Those that queue behind it wait for room.
             if is_counted(canvas, &columns[0]) {
                 columns.pop();
@@ -56,9 +57,9 @@ impl<'a> Table<'a> {
         let has_newer = columns.last().map(|column| column.position) != newest;
         let mut left = area.left;
         let mut placed = Vec::new();
-        for column in columns {
+        for (pitch, column) in pitches(&columns).into_iter().zip(columns) {
             let own = Area { left, right: left + width(&column) * size, ..area };
-            left = own.right + GAP * size;
+            left += pitch * size;
             placed.push((column, own));
         }
 
@@ -118,6 +119,18 @@ fn is_counted(canvas: &Canvas<'_>, column: &Column) -> bool {
     let followed = canvas.reaction().and_then(Reaction::zxid);
     let counted = followed.or_else(|| Some(leader?.outstanding.first()?.0));
     column.cells.iter().any(|(_, cell)| Some(cell.zxid) == counted)
+}
+
+/// From each column to the next. An epoch with a single entry needs more, for its name.
+fn pitches(columns: &[Column]) -> Vec<f64> {
+    let mut pitches: Vec<f64> = columns.iter().map(|column| width(column) + GAP).collect();
+    let epochs: Vec<_> = columns.iter().map(|column| common_zxid(column).map(Zxid::epoch)).collect();
+    for (around, pitch) in epochs.windows(3).zip(pitches.iter_mut().skip(1)) {
+        if around[0] != around[1] && around[1] != around[2] {
+            *pitch = pitch.max(EPOCH);
+        }
+    }
+    pitches
 }
 
 fn width(column: &Column) -> f64 {

@@ -171,7 +171,9 @@ impl<'a> Canvas<'a> {
         let state = |znode: &ZnodeView| znode.mzxid;
         let differs =
             |other: &&ServerView| !outline::listed(&other.tree).map(state).eq(outline::listed(&shown.tree).map(state));
-        let others: Vec<_> = self.servers_with_trees().filter(differs).collect();
+        // A server that has restarted applies its log only when it has a leader. It has lost nothing.
+        let has_applied = |other: &&ServerView| other.serving || other.committed > other.snapshot;
+        let others: Vec<_> = self.servers_with_trees().filter(has_applied).filter(differs).collect();
         let path = self.subject.unwrap_or(path::ROOT);
         let value_at =
             |server: &ServerView| server.tree.iter().find(|znode| znode.path == path).map(|znode| znode.data.clone());
