@@ -218,3 +218,24 @@ fn the_messages_of_every_protocol_have_short_labels_without_the_names_of_packets
         }
     }
 }
+
+#[test]
+fn playback_reaches_the_timeout_of_a_partition_soon_but_leaves_time_to_write() {
+    for (servers, groups) in [(3, "1,2 | 3"), (5, "1,2,3 | 4,5"), (9, "1,2,3,4,5 | 6,7,8,9")] {
+        for writes in [false, true] {
+            let mut state = with_client(&format!("servers={servers}"));
+            state.act(Action::Partition(groups.into()));
+            if writes {
+                ask(&mut state, "set /x 27");
+            }
+            state.act(Action::Play);
+
+            let frames = (0..1_000).find(|_| {
+                state.act(Action::Frame(0.1, 60));
+                state.look();
+                state.view().servers.iter().any(|server| !server.serving)
+            });
+            assert!(frames.is_some_and(|frames| (40..200).contains(&frames)), "{servers} {writes}: {frames:?}");
+        }
+    }
+}

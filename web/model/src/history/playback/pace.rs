@@ -8,6 +8,7 @@ use crate::history::importance::importance;
 use crate::history::playback::headline::{self, Themes};
 use crate::history::timeline::Timeline;
 use crate::history::waves::Wave;
+use crate::history::waves::WaveKind;
 use crate::texts::{Key, Texts, seat};
 use crate::world::World;
 use std::cmp::Reverse;
@@ -53,6 +54,10 @@ const SLACK: f64 = 1.2;
 /// Simulated microseconds without any event from which on the caption says so.
 const IDLE: f64 = 400_000.0;
 
+/// Outside of a passage, the most seconds of heartbeats until the next wave. That leaves time to write into a minority.
+const TIMEOUT: f64 = 10.0;
+/// Simulated microseconds after a fault within which a timeout is expected.
+const AFTERMATH: f64 = 5_000_000.0;
 /// Outside of a passage, the fewest and the most moves of one look ahead.
 const FREE_MOVES: (usize, usize) = (64, 1_000);
 
@@ -195,6 +200,8 @@ pub(super) struct Preview {
     limit: Option<f64>,
     /// The headline that is shown already, and the seconds that it still needs.
     first: (Told, f64),
+    /// Simulated microseconds up to which it looks for what a fault leads to.
+    aftermath: f64,
     ways: Vec<Way>,
     waves: Vec<Coming>,
 }
@@ -203,6 +210,7 @@ impl Preview {
     /// Starts at the playhead, whose headline has been shown for `shown` seconds.
     pub fn new(timeline: &Timeline, texts: &Texts, head: f64, told: Told, shown: f64) -> Preview {
         let driver = timeline.driver();
+        let fault = headline::told_waves(timeline, texts).find(|wave| wave.kind == WaveKind::Intervention);
         let hold = match headline::told_waves(timeline, texts).next() {
             Some(wave) if told != Told::Nothing => reading_of_wave(texts, wave, told) - shown,
             Some(_) | None => 0.0,
@@ -214,6 +222,7 @@ impl Preview {
             head,
             limit: if driver.outcome().is_none() { driver.scenario().map(limit) } else { None },
             first: (told, hold.max(0.0)),
+            aftermath: fault.map_or(0.0, |fault| fault.at.0 as f64 + AFTERMATH),
             ways: Vec::new(),
             waves: Vec::new(),
         }
@@ -249,7 +258,7 @@ impl Preview {
             return !moved.starts_step && self.ahead.driver().outcome().is_none() && moves < FARTHEST;
         }
         let rests = self.waves.last().is_none_or(|last| way.at - last.wave.at.0 as f64 > IDLE);
-        moves < if rests { FREE_MOVES.0 } else { FREE_MOVES.1 }
+        moves < if rests && way.at > self.aftermath { FREE_MOVES.0 } else { FREE_MOVES.1 }
     }
 
     /// Simulated microseconds at the start of the way with this index.
@@ -314,6 +323,10 @@ impl Preview {
 
         for (index, part) in parts.iter().enumerate() {
             let end = parts.get(index + 1).map_or(ways.len(), |next| next.start);
+            if self.limit.is_none() && end < ways.len() {
+                hasten_wait(&mut ways[part.start..end]);
+            }
+
             let idle = self.idle_ways(part, end).unwrap_or(end..end);
             let longest = if self.limit.is_some() { ROUTINE.max(part.hold + SLACK) } else { f64::MAX };
 
@@ -342,6 +355,17 @@ fn reading_of_wave(texts: &Texts, wave: &Wave, told: Told) -> f64 {
     // The size of a quorum is one word, whatever it is.
     let caption = headline::caption(texts, wave, 2);
     reading([caption.text.as_str(), if told == Told::Explained { &caption.why } else { "" }])
+}
+
+/// Shortens what is left of a wave when its messages have arrived, or have got stuck at a cut link.
+fn hasten_wait(ways: &mut [Way]) {
+    let arrived = ways.first().map_or(0.0, |first| first.at + IDLE / 4.0);
+    let waits = |way: &Way| !way.is_busy || way.at > arrived;
+
+    let usual: f64 = ways.iter().filter(|way| waits(way)).map(|way| way.seconds).sum();
+    for way in ways.iter_mut().filter(|way| waits(way)) {
+        way.seconds *= TIMEOUT / usual.max(TIMEOUT);
+    }
 }
 
 fn seconds_of(ways: &[Way]) -> f64 {
