@@ -17,8 +17,17 @@ pub fn newest<'a>(view: &'a WorldView, path: &str) -> Option<&'a ZnodeView> {
     server.tree.iter().find(|znode| znode.path == path)
 }
 
+/// It differs from the last one in any log, so that a lost write and a later one don't look alike.
 pub fn next_value(view: &WorldView, path: &str) -> &'static str {
-    let current = newest(view, path).and_then(|znode| VALUES.iter().position(|value| *value == znode.data));
+    let logged = view
+        .servers
+        .iter()
+        .flat_map(|server| &server.log)
+        .filter_map(|cell| Some((cell.zxid, cell.transaction.value_of(path)?)));
+    let applied = newest(view, path).map(|znode| (znode.mzxid, znode.data.as_str()));
+    let last = logged.chain(applied).max_by_key(|(zxid, _)| *zxid);
+
+    let current = last.and_then(|(_, last)| VALUES.iter().position(|value| *value == last));
     VALUES[current.map_or(0, |index| (index + 1) % VALUES.len())]
 }
 
@@ -50,6 +59,13 @@ pub fn word(text: &str) -> Result<String, Key> {
 mod tests {
     use super::*;
     use crate::pictures::sample::five;
+
+    #[test]
+    fn a_value_that_only_a_minority_has_is_not_offered_again() {
+        let mut view = five();
+        view.servers[2].log[2].transaction = crate::pictures::sample::write("/x", "apple").into();
+        assert_eq!(next_value(&view, "/x"), "pear");
+    }
 
     #[test]
     fn a_write_creates_a_missing_znode_and_keeps_the_value_whole() {
