@@ -7,6 +7,7 @@ use crate::action::view_options::ViewAction;
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::{Area, Point};
 use crate::pictures::stage::Stage;
+use crate::pictures::stage::layout::ClientPlace;
 use crate::pictures::stage::layout::Layout;
 use crate::texts::{Key, Texts};
 use zebu_core::id::ServerId;
@@ -100,9 +101,20 @@ pub(super) fn server_at(layout: &Layout, at: Point) -> Option<ServerId> {
     layout.servers.iter().rfind(|(_, disc)| disc.holds(at)).map(|(id, _)| *id)
 }
 
+pub(super) fn is_on_disc(layout: &Layout, client: &ClientPlace, at: Point) -> bool {
+    client.at.distance(at) <= layout.type_size * CLIENT_GRIP
+}
+
+/// Its words belong to it, as they do for a tap.
 pub(super) fn client_at(layout: &Layout, at: Point) -> Option<ClientId> {
-    let in_reach = layout.clients.iter().filter(|place| place.at.distance(at) <= layout.type_size * CLIENT_GRIP);
-    nearest(in_reach.map(|place| (place.id, place.at)), at)
+    let holds =
+        |client: &&ClientPlace| is_on_disc(layout, client, at) || client.words.is_some_and(|words| words.holds(at));
+    layout
+        .clients
+        .iter()
+        .filter(holds)
+        .min_by(|one, other| one.at.distance(at).total_cmp(&other.at.distance(at)))
+        .map(|client| client.id)
 }
 
 fn server_landing(stage: &Stage, server: ServerId, at: Point) -> Landing<'_> {

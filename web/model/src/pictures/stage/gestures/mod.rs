@@ -39,9 +39,12 @@ impl Gesture {
     /// `None` where nothing can be dragged or cut, as over the logs and the tree.
     pub fn begin(stage: &Stage, clients: &[MovableClient], at: Point) -> Option<Gesture> {
         let layout = &stage.layout;
-        let piece = match (drag::server_at(layout, at), drag::client_at(layout, at)) {
+        let client = drag::client_at(layout, at).and_then(|id| clients.iter().find(|client| client.id == id));
+        let piece = match (drag::server_at(layout, at), client) {
             (Some(server), _) => Some(Piece::Server(server)),
-            (None, Some(id)) => Some(Piece::Client(*clients.iter().find(|client| client.id == id)?)),
+            (None, Some(client)) => Some(Piece::Client(*client)),
+            // A client that can't be moved is no place to begin a cut.
+            (None, None) if layout.clients.iter().any(|client| drag::is_on_disc(layout, client, at)) => return None,
             (None, None) if stage.has_controls && layout.area.grown(EDGE).holds(at) => None,
             (None, None) => return None,
         };

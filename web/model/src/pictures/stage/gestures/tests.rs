@@ -162,3 +162,15 @@ fn no_gesture_begins_over_the_logs_or_the_tree() {
         }
     }
 }
+
+#[test]
+fn a_client_can_be_picked_up_by_its_words() {
+    let mut state = with_client_at_server_1("servers=5");
+    let words = stage(&state).layout.clients[0].words.unwrap().middle();
+    let target = centre(&state, 3);
+
+    assert_eq!(
+        swipe(&mut state, words, target),
+        [Action::Command(super::moves::move_client(ClientId(0), ServerId(3)))]
+    );
+}
