@@ -1,4 +1,4 @@
-//! The colours of epochs and of candidates. No card or message shows both at once.
+//! The colours of epochs and of candidates. No server or message shows both at once.
 
 use zebu_core::id::Epoch;
 

@@ -5,6 +5,7 @@ use crate::history::event_index::History;
 use crate::history::leaders::Leadership;
 use crate::texts::{Key, Texts};
 use zebu_core::collections::BTreeSet;
+use zebu_core::collections::order;
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::sim::command::Command;
 use zebu_core::typed::trace::TraceEvent;
@@ -61,7 +62,7 @@ impl Overview {
         let newest = &faults[faults.len().saturating_sub(MAX_FAULTS)..];
         let mut moments: Vec<_> = newest.iter().map(|fault| named(fault.moment, fault.name(texts), false)).collect();
         moments.extend(bookmarks.iter().map(|mark| named(mark.moment, mark.name.clone(), true)));
-        moments.sort_by_key(|named| named.moment);
+        order::sort_by_key(&mut moments, |named| (named.moment, named.is_bookmark));
 
         Overview { periods: periods(history), moments, head: place(history, now) }
     }

@@ -100,7 +100,11 @@ impl Canvas<'_> {
 
     fn old_epoch(&self, server: &ServerView, island: &Island<'_>) -> Option<String> {
         let t = self.scene.texts;
-        let key = self.epoch_word().filter(|_| server.serving && island.epoch() > Some(server.epoch))?;
+        if !server.serving || island.epoch() <= Some(server.epoch) {
+            return None;
+        }
+
+        let key = self.epoch_word()?;
         Some(t.fill(Key::ServerOldEpoch, &[("epoch", &t.fill(key, &[("n", &server.epoch)]))]))
     }
 

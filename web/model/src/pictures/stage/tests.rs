@@ -129,8 +129,8 @@ fn assert_legible(state: &State) {
         let case = format!("{:?} at {width}×{height}", islands(state));
         assert_eq!(faults(&stage.drawing, smallest_type), [""; 0], "{case}");
 
-        let cards = &stage.layout.servers;
-        assert!(cards.iter().all(|(a, one)| cards.iter().all(|(b, other)| a == b || !one.meets(other))), "{case}");
+        let discs = &stage.layout.servers;
+        assert!(discs.iter().all(|(a, one)| discs.iter().all(|(b, other)| a == b || !one.meets(other))), "{case}");
         let hidden = state.view().clients.len() - stage.layout.clients.len();
         assert_eq!(hidden > 0, words(&stage.drawing).contains(&format!("+{hidden} clients")), "{case}");
     }

@@ -206,13 +206,18 @@ impl Canvas<'_> {
     fn column_buttons(&self, table: &Table<'_>) -> Group {
         let t = self.scene.texts;
         let mut buttons = Group::new("columns", "");
-        for (index, (column, area)) in table.columns.iter().enumerate() {
+        for (column, area) in &table.columns {
             let Some(zxid) = column.cells.iter().map(|(_, cell)| cell.zxid).max() else { continue };
+            // Raft lists what one server has removed, while another may still have it.
+            if buttons.groups.iter().any(|button| button.key == zxid.to_string()) {
+                continue;
+            }
+
             let write = grid::content(self.scene, zxid).unwrap_or_default();
             let label = t.fill(Key::StageFollowEntry, &[("zxid", &zxid), ("write", &write)]);
 
             let mut button =
-                Group::new(index, "log-column").class(AT_ONCE).button(label, Action::Follow(Thread::Entry(zxid)));
+                Group::new(zxid, "log-column").class(AT_ONCE).button(label, Action::Follow(Thread::Entry(zxid)));
             button.rect("touch-area", area.grown(table.type_size * 0.14), table.type_size * 0.4);
             buttons.add(button);
         }

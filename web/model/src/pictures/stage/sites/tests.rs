@@ -58,9 +58,9 @@ fn each_size_of_deployment_is_legible_with_each_server_in_its_site() {
             let case = format!("{servers} in {sites} at {width}");
             assert_eq!(faults(&drawing, smallest_type), [""; 0], "{case}");
 
-            for (id, card) in &layout.servers {
-                assert!(layout.sites.areas[(id.0 / 25 % sites) as usize].holds(card.middle()), "{case}");
-                assert!(layout.servers.iter().all(|(other, area)| other == id || !area.meets(card)), "{case}");
+            for (id, disc) in &layout.servers {
+                assert!(layout.sites.areas[(id.0 / 25 % sites) as usize].holds(disc.middle()), "{case}");
+                assert!(layout.servers.iter().all(|(other, area)| other == id || !area.meets(disc)), "{case}");
             }
         }
     }
