@@ -11,7 +11,7 @@ use zebu_core::id::Zxid;
 use zebu_core::sim::load::LOAD_ZNODE;
 use zebu_core::typed::message::Transaction;
 use zebu_core::typed::view::protocol::{Fact, Role, Stage};
-use zebu_core::typed::view::{DisplayState, LogCell, ProtocolView, ServerView};
+use zebu_core::typed::view::{DisplayState, LogCell, Place, ProtocolView, ServerView};
 
 /// The length of a write that every token has room for.
 const SHORT_WRITE: usize = 8;
@@ -157,11 +157,13 @@ impl Canvas<'_> {
         text::fit_ends(words, LONGEST_TOKEN)
     }
 
-    /// A transaction that some server has, or has just had.
-    pub(super) fn transaction_at(&self, zxid: Zxid) -> Option<&Transaction> {
-        let mut servers =
+    /// What a server has under this zxid, or has just had. Two leaders can give one zxid to different writes, so other
+    /// servers are only asked about what it has in a snapshot.
+    pub(super) fn transaction_at(&self, server: Place, zxid: Zxid) -> Option<&Transaction> {
+        let all =
             self.scene.view.servers.iter().chain(self.scene.before.into_iter().flat_map(|before| &before.servers));
-        servers.find_map(|server| grid::find(server, zxid)).map(|cell| &*cell.transaction)
+        let own = all.clone().filter(|other| Place::Server(other.id) == server);
+        own.chain(all).find_map(|server| grid::find(server, zxid)).map(|cell| &*cell.transaction)
     }
 
     /// A transaction in a few characters.

@@ -170,3 +170,12 @@ fn step_stops_where_a_session_takes_its_znode_with_it() {
         assert!(state.notice.is_none());
     }
 }
+
+#[test]
+fn two_writes_with_one_zxid_stay_different() {
+    let state = State::at("#/s/two-copies?run=end");
+    let logs = words_of(&picture(&state), "stage-logs").concat();
+
+    assert!(logs.contains("|A|B"), "{logs}");
+    assert!(shown(&state).contains("at server 1: /seat = A"), "{}", shown(&state));
+}

@@ -11,7 +11,7 @@ use crate::pictures::islands::is_established;
 use crate::pictures::stage::Canvas;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::typed::message::Transaction;
-use zebu_core::typed::view::ServerView;
+use zebu_core::typed::view::{Place, ServerView};
 
 /// The room after a server's number, for the remarks, and between two entries.
 const OLDER: f64 = 1.4;
@@ -87,8 +87,8 @@ fn worded_columns(canvas: &Canvas<'_>) -> Vec<Column> {
     for column in &mut columns {
         column.cells.retain(|(id, _)| knowledge::has_details(canvas.scene.mirror, *id));
         let is_mixed = common_zxid(column).is_none();
-        for (_, cell) in &mut column.cells {
-            cell.content = match canvas.transaction_at(cell.zxid) {
+        for (server, cell) in &mut column.cells {
+            cell.content = match canvas.transaction_at(Place::Server(*server), cell.zxid) {
                 Some(_) if shows_zxids => cell.zxid.to_string(),
                 Some(transaction) if is_mixed => format!("{} {}", cell.zxid, canvas.content(transaction)),
                 Some(transaction) => canvas.content(transaction),
@@ -110,7 +110,8 @@ fn is_old_session(canvas: &Canvas<'_>, column: &Column) -> bool {
     let matters = |server: &ServerView| {
         (server.logged == zxid && !is_outgrown) || server.outstanding.iter().any(|(open, _)| *open == zxid)
     };
-    canvas.transaction_at(zxid).is_some_and(Transaction::is_session) && !servers.iter().any(matters)
+    let is_session = |server| canvas.transaction_at(Place::Server(server), zxid).is_some_and(Transaction::is_session);
+    column.cells.iter().all(|(server, _)| is_session(*server)) && !servers.iter().any(matters)
 }
 
 fn is_counted(canvas: &Canvas<'_>, column: &Column) -> bool {

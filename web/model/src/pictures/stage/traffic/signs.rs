@@ -7,6 +7,7 @@ use crate::geometry::{Area, Point};
 use crate::pictures::stage::Canvas;
 use zebu_core::client::command_line;
 use zebu_core::typed::message::{Message, Subject, Transaction};
+use zebu_core::typed::view::Flight;
 use zebu_core::wire::client::Request;
 
 /// In type sizes.
@@ -49,13 +50,13 @@ impl Canvas<'_> {
     }
 
     /// The text of the write that a message brings or commits.
-    pub(super) fn carried_write(&self, message: &Message) -> Option<String> {
+    pub(super) fn carried_write(&self, Flight { from, message, .. }: &Flight) -> Option<String> {
         match (&message.subject, Meaning::of(message)) {
             (Subject::Entry(zxid, _), _) | (Subject::Zxid(zxid), Meaning::Commit(_)) if self.shows_zxids() => {
                 Some(zxid.to_string())
             }
             (Subject::Entry(_, write) | Subject::Write(write), _) => Some(self.content(write)),
-            (_, Meaning::Commit(zxid)) => self.transaction_at(zxid).map(|write| self.content(write)),
+            (_, Meaning::Commit(zxid)) => self.transaction_at(*from, zxid).map(|write| self.content(write)),
             (Subject::Request(request), Meaning::Write | Meaning::Request) => {
                 requested(request).map(|write| self.content(&write))
             }

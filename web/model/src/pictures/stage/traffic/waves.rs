@@ -132,7 +132,7 @@ impl Canvas<'_> {
 
     fn token(&self, flight: &Flight, way: Way, size: f64) -> Token {
         let message = &flight.message;
-        let mut write = self.carried_write(message);
+        let mut write = self.carried_write(flight);
         let mut words = self.label(message, write.is_some());
 
         // A long write would cover a short link. Its box is empty then, and the label names it.

@@ -15,7 +15,7 @@ use crate::pictures::stage::Canvas;
 use crate::pictures::tree::names;
 use crate::texts::Key;
 use outline::Node;
-use zebu_core::id::ServerId;
+use zebu_core::id::{ServerId, Zxid};
 use zebu_core::tree::path;
 use zebu_core::typed::view::{DisplayState, ServerView, ZnodeView};
 
@@ -168,7 +168,6 @@ impl<'a> Canvas<'a> {
             return None;
         }
 
-        let state = |znode: &ZnodeView| znode.mzxid;
         let differs =
             |other: &&ServerView| !outline::listed(&other.tree).map(state).eq(outline::listed(&shown.tree).map(state));
         // A server that has restarted applies its log only when it has a leader. It has lost nothing.
@@ -204,6 +203,11 @@ impl Words {
         let value = if self.value.is_empty() { 0.0 } else { value_width(&self.value) + 0.25 };
         text::width(&self.name, 1.0) + PADDING * 2.0 + value
     }
+}
+
+/// What has to be equal in two copies of a znode.
+fn state(znode: &ZnodeView) -> (&str, &str, Zxid) {
+    (&znode.path, &znode.data, znode.mzxid)
 }
 
 fn value_width(value: &str) -> f64 {
