@@ -221,7 +221,7 @@ impl Component for App {
         let has_turns = s.is_following() && s.view_options.you.is_some();
 
         Lab { texts: t.clone(), send: self.send.clone() }.around(html! {
-            <div class={classes!("app", scenario.is_some().then_some("has-lesson"), has_turns.then_some("has-turns"))} data-mode={mode} data-centre={centre} data-embed={s.layout.is_embedded.to_string()}
+            <div class={classes!("app", scenario.is_some().then_some("has-lesson"), (!s.shown_panels().is_empty()).then_some("has-drawer"), has_turns.then_some("has-turns"))} data-mode={mode} data-centre={centre} data-embed={s.layout.is_embedded.to_string()}
                 data-live={self.live().kind()} data-editor={self.editor_page().map(|page| page.layout())}>
                 { self.editor_page().map_or_else(|| self.header(scenario.as_ref()), |page| page.view()) }
                 // Its buttons come before the many of the picture, for the keyboard.
@@ -236,7 +236,7 @@ impl Component for App {
                     } else {
                         <Caption words={self.current_caption()} scenario={scenario.clone()} turn={s.turn()}/>
                     }
-                    <div class="stage-box" ref={self.stage_box.clone()} onclick={self.on_message(false)} oncontextmenu={self.on_message(true)}>
+                    <div class={classes!("stage-box", s.menu.map(|_| "has-menu"))} ref={self.stage_box.clone()} onclick={self.on_message(false)} oncontextmenu={self.on_message(true)}>
                         { self.shown_picture() }
                         { self.menu() }
                         { self.znode_popover() }
