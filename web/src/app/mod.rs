@@ -218,10 +218,11 @@ impl Component for App {
             None => "all",
         };
         let centre = if s.is_following() { "one-message" } else { s.view_options.view.name() };
+        let has_drawer = s.view_options.legend || !s.shown_panels().is_empty();
         let has_turns = s.is_following() && s.view_options.you.is_some();
 
         Lab { texts: t.clone(), send: self.send.clone() }.around(html! {
-            <div class={classes!("app", scenario.is_some().then_some("has-lesson"), (!s.shown_panels().is_empty()).then_some("has-drawer"), has_turns.then_some("has-turns"))} data-mode={mode} data-centre={centre} data-embed={s.layout.is_embedded.to_string()}
+            <div class={classes!("app", scenario.is_some().then_some("has-lesson"), has_drawer.then_some("has-drawer"), has_turns.then_some("has-turns"))} data-mode={mode} data-centre={centre} data-embed={s.layout.is_embedded.to_string()}
                 data-live={self.live().kind()} data-editor={self.editor_page().map(|page| page.layout())}>
                 { self.editor_page().map_or_else(|| self.header(scenario.as_ref()), |page| page.view()) }
                 // Its buttons come before the many of the picture, for the keyboard.

@@ -12,7 +12,7 @@ use crate::follow::Thread;
 use crate::follow::rules::Topic;
 use crate::geometry::{Area, Point};
 use crate::pictures::colours::epoch_class;
-use crate::pictures::diagrams::logs::grid::{Cell, Column, Status};
+use crate::pictures::diagrams::logs::grid::{Cell, Column, Position, Status};
 use crate::pictures::diagrams::logs::{grid, look};
 use crate::pictures::islands::Island;
 use crate::pictures::stage::Canvas;
@@ -104,6 +104,7 @@ impl Canvas<'_> {
             // The first name may begin above the servers' numbers.
             let room = right - if index == 0 { heading.left } else { first.left };
 
+            let word = if matches!(column.position, Position::Removed(_)) { Key::LogsRemoved } else { word };
             let name = text::first_fitting(
                 &[&self.scene.texts.fill(word, &[("n", &epoch)]), &epoch.to_string(), ""],
                 size,
