@@ -17,8 +17,8 @@ const CLAIMS = [
   [/^Followers store (.+), and confirm \(ACK\)\.$/, '$1 has [0-2] of 3 needed ACKs'],
   [/^A majority confirms: (.+) is committed\.$/, '$1 is committed, with [3-5] ACKs'],
   [/^Followers apply (.+)\.$/, '$1 is committed, with [3-5] ACKs'],
-  [/^Whoever hears a better vote adopts it\.$/, 'has received [0-2] of 3 needed votes'],
-  [/^Server \d has counted a majority for server (\d)\.$/, '[3-5] votes for server $1'],
+  [/^Whoever hears a better vote adopts it\.$/, '(has received [0-2] of 3 needed votes|counts [12] votes? for)'],
+  [/^Server \d has counted a majority for server (\d)\.$/, '[3-5] votes for (server )?$1'],
   [/^Server (\d) wins the election\.$/, 'Server $1 is elected, with [3-5] votes'],
   [/^Server (\d) leads epoch \d and accepts writes\.$/, 'Server $1 is elected, with [3-5] votes'],
 ];

@@ -5,6 +5,7 @@ use super::tests::{ask, elected, shown, stage, step_until};
 use super::traffic::Playhead;
 use crate::action::{Action, TimeAction};
 use crate::drawing::{Drawing, Group, check, glide};
+use crate::follow::reaction::Consequence;
 use crate::geometry::Point;
 use crate::pictures::Scene;
 use crate::state::State;
@@ -13,6 +14,7 @@ use std::rc::Rc;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
 use zebu_core::typed::message::MessageKind;
+use zebu_core::typed::view::Place;
 
 fn with_class(group: &Rc<Group>, class: &str) -> Vec<Rc<Group>> {
     let own = group.has_class(class).then(|| group.clone());
@@ -178,4 +180,37 @@ fn two_writes_with_one_zxid_stay_different() {
 
     assert!(logs.contains("|A|B"), "{logs}");
     assert!(shown(&state).contains("at server 1: /seat = A"), "{}", shown(&state));
+}
+
+#[test]
+fn the_counts_and_remarks_are_about_what_is_followed() {
+    let mut seen = [0; 3];
+    for address in ["#/s/one-election?paused", "#/turn/one-write?seed=7", "#/s/one-shot-watch?paused&follow"] {
+        let mut state = State::at(address);
+        for _ in 0..80 {
+            state.act(Action::NextMessage);
+            state.skip_travel();
+            let Some((followed, _)) = state.scene().focus.shown else { continue };
+            let Place::Server(id) = followed.reaction.place else { continue };
+            let count = words_of(&picture(&state), "quorum").concat();
+
+            match followed.reaction.change {
+                Consequence::AdoptsVote { .. } if count.contains("counts") => {
+                    assert!(count.contains(&format!("Server {id} counts")), "{count}");
+                    seen[0] += 1;
+                }
+                Consequence::CountsAck { zxid, by, .. } if by == id => {
+                    let waiting = with_class(&picture(&state), "is-waiting");
+                    assert!(waiting.iter().all(|entry| entry.key != format!("{id}-{zxid}")));
+                    seen[1] += 1;
+                }
+                Consequence::CountsAck { commits: true, .. } if state.turn().is_none() => {
+                    assert!(count.contains("committed"), "{count}");
+                    seen[2] += 1;
+                }
+                _ => {}
+            }
+        }
+    }
+    assert!(!seen.contains(&0), "{seen:?}");
 }

@@ -5,7 +5,7 @@ use super::{Canvas, LOOK_BACK};
 use crate::drawing::glide::AT_ONCE;
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::follow::Presentation;
-use crate::follow::reaction::Consequence;
+use crate::follow::reaction::{Consequence, Reaction};
 use crate::geometry::Area;
 use crate::pictures::colours::epoch_class;
 use crate::pictures::islands::{Island, is_established};
@@ -17,7 +17,7 @@ use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::Command;
 use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::protocol::StepKind;
+use zebu_core::typed::view::protocol::{Stage, StepKind};
 use zebu_core::typed::view::{ConfigView, DisplayState, MembersView, Place, ServerView};
 
 struct Tally {
@@ -39,6 +39,8 @@ enum Counted {
     Committed,
     HeldBack,
     Votes,
+    /// At another server than the candidate.
+    HeardVotes,
     EnoughVotes,
     Elected,
     Replies,
@@ -57,6 +59,7 @@ impl Counted {
             Counted::Committed => [Key::QuorumCommitted, Key::QuorumCommittedShort],
             Counted::HeldBack => [Key::QuorumHeldBack, Key::QuorumHeldBackShort],
             Counted::Votes => [Key::QuorumVotes, Key::QuorumVotesShort],
+            Counted::HeardVotes => [Key::QuorumHeardVotes, Key::QuorumEnoughVotesShort],
             Counted::EnoughVotes => [Key::QuorumEnoughVotes, Key::QuorumEnoughVotesShort],
             Counted::Elected => [Key::QuorumElected, Key::QuorumElectedShort],
             Counted::Replies => [Key::QuorumReplies, Key::QuorumRepliesShort],
@@ -124,7 +127,13 @@ impl Canvas<'_> {
 
     /// Row by row. An old leader may still count ACKs while others count votes.
     fn tallies(&self, island: &Island<'_>) -> Vec<Vec<Tally>> {
-        let waits = |server: &ServerView| server.state == DisplayState::Leading && !server.outstanding.is_empty();
+        let waits = |server: &ServerView| {
+            let has_decided =
+                server.protocol.as_ref().is_some_and(|own| matches!(own.stage, Stage::Committed | Stage::Aborted));
+            server.state == DisplayState::Leading
+                && !has_decided
+                && server.outstanding.iter().any(|(zxid, _)| self.is_in_focus(*zxid))
+        };
         let waiting = island.servers.iter().filter(|server| waits(server) && !self.scene.is_asking);
         let acks = waiting.map(|leader| self.acknowledgements(leader, island));
 
@@ -179,16 +188,21 @@ impl Canvas<'_> {
     fn tally_words(&self, tally: &Tally) -> [String; 3] {
         let [long, short] = tally.kind.keys();
         let shortest = if tally.names.len() < tally.need { Key::QuorumNeeds } else { short };
+        let counter = tally.counter.unwrap_or(ServerId::NONE);
         let about = text::fit_ends(&tally.about, 8.0);
         [long, short, shortest].map(|key| {
-            self.scene.texts.fill(key, &[("have", &tally.names.len()), ("need", &tally.need), ("about", &about)])
+            self.scene.texts.fill(
+                key,
+                &[("have", &tally.names.len()), ("need", &tally.need), ("about", &about), ("counter", &counter)],
+            )
         })
     }
 
     /// Of the oldest open write. During a reconfiguration the old and the new voters are counted separately.
     fn acknowledgements(&self, leader: &ServerView, island: &Island<'_>) -> Vec<Tally> {
-        let write = leader.outstanding.iter().find(|(zxid, _)| self.write(leader, *zxid).is_some());
-        let Some((zxid, by)) = write.or(leader.outstanding.first()) else { return Vec::new() };
+        let mut open = leader.outstanding.iter().filter(|(zxid, _)| self.is_in_focus(*zxid));
+        let write = open.clone().find(|(zxid, _)| self.write(leader, *zxid).is_some());
+        let Some((zxid, by)) = write.or(open.next()) else { return Vec::new() };
         if let Some(MembersView { committed, proposed: Some(proposed) }) = &leader.details.members {
             return vec![
                 Tally::among(Counted::OldVoters, by, committed),
@@ -219,6 +233,11 @@ impl Canvas<'_> {
         vec![Tally { zxid: Some(*zxid), ..tally }]
     }
 
+    /// While a write is followed, no other one is counted.
+    fn is_in_focus(&self, zxid: Zxid) -> bool {
+        self.reaction().and_then(Reaction::zxid).is_none_or(|followed| followed == zxid)
+    }
+
     fn write(&self, leader: &ServerView, zxid: Zxid) -> Option<String> {
         find(leader, zxid).filter(|cell| !cell.transaction.is_session()).map(|cell| self.transaction(&cell.transaction))
     }
@@ -241,7 +260,9 @@ impl Canvas<'_> {
                 ProtocolEvent::Elected { voters, .. } => {
                     Some((Counted::Elected, leader.id.to_string(), voters.clone()))
                 }
-                ProtocolEvent::Committed { zxid } if is_established(leader) && zxid.epoch() == leader.epoch => {
+                ProtocolEvent::Committed { zxid }
+                    if is_established(leader) && zxid.epoch() == leader.epoch && self.is_in_focus(*zxid) =>
+                {
                     let write = self.write(leader, *zxid)?;
                     entry = Some(*zxid);
                     Some((Counted::Committed, write, self.acknowledged_by(leader.id, *zxid)))
@@ -313,7 +334,11 @@ fn votes(island: &Island<'_>, rule: &QuorumRule, followed: Option<Place>) -> Opt
         (is_followed, rule.is_met(by, server.quorum), server.round, *vote, server.id == vote.leader)
     })?;
 
-    let kind = if rule.is_met(&by, counter.quorum) { Counted::EnoughVotes } else { Counted::Votes };
+    let kind = match rule.is_met(&by, counter.quorum) {
+        _ if counter.id != vote.leader => Counted::HeardVotes,
+        true => Counted::EnoughVotes,
+        false => Counted::Votes,
+    };
     Some(Tally::new(kind, vote.leader.to_string(), &by, counter, island))
 }
 

@@ -9,6 +9,7 @@ use crate::drawing::glide::AT_ONCE;
 use crate::drawing::parts::EntryState;
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::follow::Thread;
+use crate::follow::reaction::Cause;
 use crate::follow::rules::Topic;
 use crate::geometry::{Area, Point};
 use crate::pictures::colours::epoch_class;
@@ -180,8 +181,18 @@ impl Canvas<'_> {
 
         parts::entry(&format!("{}-{}", server.id, cell.zxid), area, size, state, &cell.content)
             .class(epoch_class(cell.zxid.epoch()))
-            .class_if(is_being_written(server, cell.zxid), "is-waiting")
+            .class_if(self.is_being_written(server, cell.zxid), "is-waiting")
             .class_if(is_faded, "is-faded")
+    }
+
+    /// The run stands just before a followed event. If that is the end of a sync, the disk has finished already.
+    fn is_being_written(&self, server: &ServerView, zxid: Zxid) -> bool {
+        let has_finished = self.reaction().is_some_and(|reaction| {
+            reaction.cause == Cause::Disk
+                && reaction.is_at(server.id)
+                && reaction.zxid().is_none_or(|last| zxid <= last)
+        });
+        server.protocol.is_none() && !has_finished && grid::find(server, zxid).is_some_and(|cell| !cell.synced)
     }
 
     /// Where a new entry comes from. An old one only comes into sight.
@@ -195,7 +206,7 @@ impl Canvas<'_> {
 
         let is_repair = !server.serving || cell.zxid.epoch() < server.epoch;
         // It would arrive after its ACK has left.
-        let is_late = server.protocol.is_none() && !is_being_written(server, cell.zxid);
+        let is_late = server.protocol.is_none() && !self.is_being_written(server, cell.zxid);
         match server.leader.and_then(|leader| table.row(leader)) {
             Some(row) if is_repair => Some(table.cell(row, column).middle()),
             Some(_) | None if is_late => None,
@@ -230,10 +241,6 @@ impl Canvas<'_> {
 fn common_zxid(column: &Column) -> Option<Zxid> {
     let zxid = column.cells.first()?.1.zxid;
     column.cells.iter().all(|(_, cell)| cell.zxid == zxid).then_some(zxid)
-}
-
-fn is_being_written(server: &ServerView, zxid: Zxid) -> bool {
-    server.protocol.is_none() && grid::find(server, zxid).is_some_and(|cell| !cell.synced)
 }
 
 /// An entry that drops out of its row. Its crossed-out place stays for a while, so a still picture tells the same.

@@ -1,7 +1,6 @@
 //! Where the eye should be in the logs, and a few words after each row: how far the open write has come, or why a vote
 //! has changed.
 
-use super::is_being_written;
 use super::table::Table;
 use crate::drawing::glide::AT_ONCE;
 use crate::drawing::{Anchor, Group, parts, point, text};
@@ -77,7 +76,7 @@ impl Canvas<'_> {
         if let Some(dropped) = self.dropped(server) {
             return Some((t.fill(Key::ServerDropped, &[("write", &self.content(&dropped.transaction))]), "alarm-text"));
         }
-        if is_being_written(server, server.logged) && !self.is_under_load() {
+        if self.is_being_written(server, server.logged) && !self.is_under_load() {
             return Some((t.t(Key::StageWriting), "soft-text"));
         }
 
@@ -101,7 +100,7 @@ impl Canvas<'_> {
             return None;
         }
         if grid::find(server, zxid).is_some() {
-            return Some(if is_being_written(server, zxid) { Key::StageWriting } else { Key::StageOnDisk });
+            return Some(if self.is_being_written(server, zxid) { Key::StageWriting } else { Key::StageOnDisk });
         }
 
         let brings_it = |flight: &Flight| {
@@ -123,7 +122,12 @@ impl Canvas<'_> {
 
         let key = if vote.leader == server.id {
             let convinced = island.servers.iter().filter(|other| other.id != server.id && vote_of(other) == Some(vote));
-            let rival = convinced.map(|other| offer(other)).max().filter(|rival| *rival < vote)?;
+            // The arrow ends at these words, so they are about the log at its other end.
+            let compared = self.last_comparison(island).filter(|(winner, _)| *winner == server.id);
+            let compared =
+                compared.and_then(|(_, loser)| self.scene.view.servers.iter().find(|other| other.id == loser));
+            let rival =
+                compared.map(offer).or(convinced.map(|other| offer(other)).max()).filter(|rival| *rival < vote)?;
             match VoteCriterion::between(&vote, &rival) {
                 VoteCriterion::Epoch => Key::StageWinsEpoch,
                 VoteCriterion::Zxid => Key::StageWinsLog,
