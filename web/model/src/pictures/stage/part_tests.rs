@@ -214,3 +214,10 @@ fn the_counts_and_remarks_are_about_what_is_followed() {
     }
     assert!(!seen.contains(&0), "{seen:?}");
 }
+
+#[test]
+fn the_row_of_a_coordinator_has_its_decision() {
+    let mut state = State::at_start_of("2pc-decision-in-the-log", Lang::En);
+    state.finish_passage();
+    assert_eq!(words_of(&picture(&state), "log-remark"), ["logged COMMIT"]);
+}

@@ -18,6 +18,8 @@ use crate::pictures::stage::server::{Line, vote_of};
 use crate::texts::Key;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::{ProtocolEvent, VoteCriterion};
+use zebu_core::sim::spec::Protocol;
+use zebu_core::typed::view::protocol::StepKind;
 use zebu_core::typed::view::{DisplayState, Flight, Place, ServerView};
 use zebu_core::wire::notification::Vote;
 
@@ -80,10 +82,22 @@ impl Canvas<'_> {
             return Some((t.t(Key::StageWriting), "soft-text"));
         }
 
+        if self.has_logged_commit(server) {
+            return Some((t.t(Key::StageLoggedCommit), "bold-text"));
+        }
+
         let is_empty = server.logged == Zxid::ZERO && server.log.is_empty() && self.scene.mirror.is_none();
         self.repair(server)
             .map(|repair| (repair, "bold-text"))
             .or_else(|| is_empty.then(|| (t.t(Key::LogsEmpty), "soft-text")))
+    }
+
+    /// The decision of a coordinator of two-phase commit is on its disk, but is no entry.
+    fn has_logged_commit(&self, server: &ServerView) -> bool {
+        let mut own = events::steps(self.scene.events).filter(|(at, _)| *at == server.id).map(|(_, step)| step.kind);
+        self.scene.world.spec().protocol == Protocol::TwoPhaseCommit
+            && own.find(|kind| matches!(kind, StepKind::Begins | StepKind::DecidesCommit))
+                == Some(StepKind::DecidesCommit)
     }
 
     /// The entry that is followed, or else the oldest one that waits for ACKs.

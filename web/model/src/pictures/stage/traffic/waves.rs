@@ -181,10 +181,11 @@ impl Canvas<'_> {
 
         match Meaning::of(message) {
             Meaning::Write | Meaning::Request if has_write => texts.t(Key::StageWaveWrite),
+            Meaning::Ack(_) => texts.t(Key::StageWaveAck),
             _ if self.epoch_word().is_none() => Wording { texts, view: self.scene.view }.label(message),
             Meaning::Proposal(_) => texts.t(Key::StageWaveProposal),
             Meaning::Commit(_) if has_write => texts.t(Key::StageWaveCommit),
-            Meaning::Ack(_) => texts.t(Key::StageWaveAck),
+
             _ => Wording { texts, view: self.scene.view }.label(message),
         }
     }
