@@ -1,6 +1,7 @@
 //! A small picture of a lesson: the moment of its first question, when nothing is given away yet.
 
-use crate::action::{Action, Highlight, TimeAction};
+use crate::action::view_options::ViewOptions;
+use crate::action::{Action, Highlight, Parts, TimeAction};
 use crate::drawing::{Drawing, Group};
 use crate::history::run_until::Goal;
 use crate::pictures::Scene;
@@ -40,7 +41,8 @@ impl HiddenRun {
     }
 
     fn draw(&self) -> Drawing {
-        let scene = Scene { size: SIZE, highlight: &Highlight::default(), ..self.0.scene() };
+        let options = ViewOptions { parts: Parts::NONE, ..self.0.view_options.clone() };
+        let scene = Scene { size: SIZE, options: &options, highlight: &Highlight::default(), ..self.0.scene() };
         let mut drawing = scene.draw(self.0.view_options.view);
         remove_controls(&mut drawing.root);
         drawing

@@ -221,3 +221,10 @@ fn the_row_of_a_coordinator_has_its_decision() {
     state.finish_passage();
     assert_eq!(words_of(&picture(&state), "log-remark"), ["logged COMMIT"]);
 }
+
+#[test]
+fn a_handout_has_room_for_the_logs() {
+    let state = State::at("#/s/leader-in-minority?run=end");
+    let scene = Scene { size: crate::handout::SIZE, smallest_type: crate::handout::SMALLEST_TYPE, ..state.scene() };
+    assert_eq!(with_class(&Stage::still(&scene).drawing.root, "is-discarded").len(), 4);
+}

@@ -17,7 +17,7 @@ const ZNODES: f64 = 5.0;
 pub(super) const COMPARISON: f64 = 6.1;
 const RULES: f64 = 4.3;
 /// The least width for parts side by side, in the smallest type.
-const WIDE: f64 = 56.0;
+const WIDE: f64 = 46.0;
 
 /// A part without room is missing. What it would have said then stands at the servers.
 #[derive(Clone, Copy, Debug, PartialEq)]

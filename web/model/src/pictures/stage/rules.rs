@@ -8,6 +8,8 @@ use crate::follow::reaction::Consequence;
 use crate::follow::rules::{RULES, Topic};
 use crate::geometry::Area;
 
+/// The width that all rules need, in type sizes.
+const ALL_RULES: f64 = 55.0;
 const MAX_LINES: usize = 3;
 /// What a rule needs besides its words, for its number and the ends of its lines, in type sizes.
 const MARGIN: f64 = 9.0;
@@ -21,7 +23,7 @@ impl Canvas<'_> {
         let mut list = Group::new("rules", "follow-rules").label(title.clone());
         list.rect("plain-box", area, size * 0.6);
 
-        if self.regions.is_wide {
+        if area.width() >= self.regions.type_size * ALL_RULES {
             let lengths = (1..=RULES).map(|number| text::width(&topic.rule(self.scene.texts, number), 1.0) + MARGIN);
             for (number, (left, right)) in (1..).zip(divide(area.left, area.right, 0.0, lengths.collect())) {
                 let own = Area { left, right, ..area };

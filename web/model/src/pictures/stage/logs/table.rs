@@ -37,14 +37,16 @@ impl<'a> Table<'a> {
         let pitch = area.height() / servers.len() as f64;
         let mut columns = worded_columns(canvas);
 
+        let remarks = (REMARKS * canvas.side_type()).min(area.width() * 0.36);
+
         // A few short logs get larger type.
         let usual = (pitch / 1.45).min(canvas.regions.type_size).max(canvas.scene.smallest_type);
         let needed = pitches(&columns).iter().sum::<f64>() + OLDER + ENTRY;
-        let size = ((area.width() - REMARKS * canvas.side_type()) / needed).min(pitch / 2.0).max(usual);
+        let size = ((area.width() - remarks) / needed).min(pitch / 2.0).max(usual);
         let longest_id = servers.iter().map(|server| text::width(&server.id.to_string(), size)).fold(0.0, f64::max);
         area.left += longest_id.min(size * 2.5) + size * OLDER;
         let newest = columns.last().map(|column| column.position);
-        let room = area.width() - REMARKS * canvas.side_type();
+        let room = area.width() - remarks;
         while columns.len() > 1 && pitches(&columns).iter().sum::<f64>() * size > room {
             // The entry whose ACKs are counted stays in sight. Those that queue behind it wait for room.
             if is_counted(canvas, &columns[0]) {
