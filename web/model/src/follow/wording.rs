@@ -9,6 +9,7 @@ use crate::texts::messages;
 use crate::texts::{Caption, Key, Texts, capital, captions};
 use std::fmt::Display;
 use std::sync::Arc;
+use zebu_core::config::MemberKind;
 use zebu_core::id::Zxid;
 use zebu_core::protocol_event::{SyncKind, VoteCriterion};
 use zebu_core::typed::message::{Message, MessageKind, Operation, Subject, Transaction};
@@ -56,6 +57,10 @@ impl Wording<'_> {
             _ => t.t(Key::FollowSequelMajority),
         });
         Caption { text: cause, why: [change].into_iter().chain(sequel).collect::<Vec<_>>().join(" ") }
+    }
+
+    fn is_observer(self, place: Place) -> bool {
+        self.view.servers.iter().any(|server| Place::Server(server.id) == place && server.kind == MemberKind::Observer)
     }
 
     fn quorum(self) -> usize {
@@ -112,6 +117,7 @@ impl Wording<'_> {
             Meaning::Proposal(zxid) => (Key::FollowCauseProposal, self.write(zxid)),
             Meaning::Ack(zxid) => (Key::FollowCauseAck, self.write(zxid)),
             Meaning::Commit(zxid) => (Key::FollowCauseCommit, self.write(zxid)),
+            Meaning::Vote(_) if self.is_observer(sent.from) => (Key::FollowCauseObserver, String::new()),
             Meaning::Vote(candidate) => (Key::FollowCauseVote, candidate.to_string()),
             Meaning::FollowerInfo => (Key::FollowCauseLastPromise, self.number(message)),
             Meaning::LeaderInfo => (Key::FollowCauseEpoch, self.number(message)),
@@ -136,6 +142,11 @@ impl Wording<'_> {
             Consequence::Proposes(_) if is_refusal => say(Key::FollowProposesRefusal, &[]),
             Consequence::Applies(_) if is_refusal => say(Key::WaveRefusal, &[]),
 
+            Consequence::AdoptsVote { .. } | Consequence::KeepsVote { .. } | Consequence::CountsVote { .. }
+                if self.is_observer(place) =>
+            {
+                say(Key::FollowListens, &[])
+            }
             Consequence::Forwards => say(Key::FollowForwards, &[]),
             Consequence::Proposes(_) => say(Key::FollowProposes, &[]),
             Consequence::Logs { is_acknowledged: false, .. } => say(Key::FollowLogs, &[]),
@@ -234,8 +245,7 @@ impl Wording<'_> {
                 t.fill(Key::TurnAskVote, &[("received", &vote(received)), ("own", &vote(own))])
             }
             Consequence::CountsAck { have, .. } => {
-                let voters =
-                    self.view.servers.iter().filter(|server| server.kind == zebu_core::config::MemberKind::Participant);
+                let voters = self.view.servers.iter().filter(|server| server.kind == MemberKind::Participant);
                 t.fill(Key::TurnAskCommit, &[("have", &have), ("all", &voters.count())])
             }
             Consequence::StoresEpoch | Consequence::RefusesEpoch => {
