@@ -8,6 +8,7 @@ use std::time::Duration;
 use zebu_core::collections::BTreeSet;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
+use zebu_core::sim::spec::Protocol;
 use zebu_core::typed::message::{MessageKind, Subject};
 use zebu_core::typed::trace::TraceEvent;
 use zebu_core::typed::view::Place;
@@ -39,6 +40,9 @@ impl Thread {
         let course = Course::of(timeline);
         let moments = match self {
             Thread::Message(id) => course.of_message(id),
+            Thread::Entry(zxid) if matches!(timeline.world().spec().protocol, Protocol::Paxos { .. }) => {
+                Some(course.of_proposal(zxid.epoch().0.unsigned_abs()))
+            }
             Thread::Entry(zxid) => Some(course.of_entry(zxid)),
             Thread::Vote(server) => course.of_current_vote(server),
         };
@@ -121,6 +125,12 @@ impl Course {
         moments.extend(requests.filter_map(SentMessage::delivered));
         moments.extend(ends_of(messages));
         moments
+    }
+
+    /// Paxos has no zxids. Its entries have the number of their proposal in the place of the epoch.
+    fn of_proposal(&self, wanted: u64) -> Moments {
+        let is_of_it = |sent: &SentMessage| matches!(sent.message.subject, Subject::Number(number) | Subject::Proposal { number, .. } if number == wanted);
+        ends_of(self.with_effects(is_of_it)).collect()
     }
 
     fn of_current_vote(&self, server: ServerId) -> Option<Moments> {

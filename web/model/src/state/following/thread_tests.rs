@@ -139,3 +139,16 @@ fn a_refused_write_is_never_said_to_count_or_to_be_applied() {
         .map(|words| count(&story, words));
     assert_eq!(counts, [0, 0, 1, 2, 1]);
 }
+
+#[test]
+fn an_entry_of_every_protocol_can_be_followed() {
+    for (protocol, _) in crate::texts::protocols::PROTOCOLS {
+        let mut state = State::at(&format!("#/?servers=5&protocol={protocol}&paused"));
+        state.act(Action::Time(TimeAction::Skip(3)));
+        ask(&mut state, if protocol == "zookeeper" { "create /x 1" } else { "set /x 1" });
+        wait(&mut state);
+
+        let entry = Thread::Entry(state.view().servers[3].log.last().unwrap().zxid);
+        assert!(follow(&mut state, entry).len() >= 5, "{protocol}");
+    }
+}

@@ -18,7 +18,9 @@ use crate::pictures::diagrams::logs::{grid, look};
 use crate::pictures::islands::Island;
 use crate::pictures::stage::Canvas;
 use crate::texts::Key;
+use std::rc::Rc;
 use table::Table;
+use zebu_core::collections::BTreeMap;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::typed::view::{DisplayState, ServerView};
 
@@ -214,26 +216,28 @@ impl Canvas<'_> {
         }
     }
 
-    /// One button for each column, so that the keyboard doesn't have to pass every entry.
+    /// One button for all copies of an entry, so that the keyboard doesn't have to pass each.
     fn column_buttons(&self, table: &Table<'_>) -> Group {
-        let t = self.scene.texts;
-        let mut buttons = Group::new("columns", "");
-        for (column, area) in &table.columns {
-            let Some(zxid) = column.cells.iter().map(|(_, cell)| cell.zxid).max() else { continue };
-            // Raft lists what one server has removed, while another may still have it.
-            if buttons.groups.iter().any(|button| button.key == zxid.to_string()) {
-                continue;
+        let mut buttons: BTreeMap<Zxid, Group> = BTreeMap::new();
+        for (column, across) in &table.columns {
+            for (server, row) in &table.rows {
+                let Some(zxid) = column.cell(server.id).map(|cell| cell.zxid) else { continue };
+                let button = buttons.entry(zxid).or_insert_with(|| self.follow_button(zxid));
+                button.rect(
+                    "touch-area",
+                    Area { top: row.top, bottom: row.bottom, ..across.grown(2.0) },
+                    table.type_size * 0.4,
+                );
             }
-
-            let write = grid::content(self.scene, zxid).unwrap_or_default();
-            let label = t.fill(Key::StageFollowEntry, &[("zxid", &zxid), ("write", &write)]);
-
-            let mut button =
-                Group::new(zxid, "log-column").class(AT_ONCE).button(label, Action::Follow(Thread::Entry(zxid)));
-            button.rect("touch-area", area.grown(table.type_size * 0.14), table.type_size * 0.4);
-            buttons.add(button);
         }
-        buttons
+
+        Group { groups: buttons.values().cloned().map(Rc::new).collect(), ..Group::new("columns", "") }
+    }
+
+    fn follow_button(&self, zxid: Zxid) -> Group {
+        let write = grid::content(self.scene, zxid).unwrap_or_default();
+        let label = self.scene.texts.fill(Key::StageFollowEntry, &[("zxid", &zxid), ("write", &write)]);
+        Group::new(zxid, "log-column").class(AT_ONCE).button(label, Action::Follow(Thread::Entry(zxid)))
     }
 }
 
