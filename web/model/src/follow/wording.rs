@@ -63,6 +63,15 @@ impl Wording<'_> {
         self.view.servers.iter().any(|server| Place::Server(server.id) == place && server.kind == MemberKind::Observer)
     }
 
+    fn is_reconfiguring(self, place: Place) -> bool {
+        let server = self.view.servers.iter().find(|server| Place::Server(server.id) == place);
+        server.and_then(|server| server.details.members.as_ref()).is_some_and(|members| members.proposed.is_some())
+    }
+
+    fn voters(self) -> usize {
+        self.view.servers.iter().filter(|server| server.kind == MemberKind::Participant).count()
+    }
+
     fn quorum(self) -> usize {
         self.view.servers.first().map_or(1, |server| server.quorum)
     }
@@ -154,7 +163,11 @@ impl Wording<'_> {
             Consequence::Acknowledges(_) => say(Key::FollowAcks, &[]),
             Consequence::CountsAck { by, have, need, commits, .. } => {
                 let key = match commits {
+                    true if t.is_weighted => Key::FollowCommitsWithoutMajority,
                     true if have < need => Key::FollowCommitsEarly,
+                    true if have * 2 <= self.voters() => Key::FollowCommitsWithoutMajority,
+                    false if self.is_reconfiguring(place) => Key::FollowNeedsBoth,
+                    false if t.is_weighted => Key::FollowLacksQuorum,
                     true if is_refusal => Key::FollowCommitsRefusal,
                     true => Key::FollowCommits,
                     false if have >= need => Key::FollowHoldsBack,
@@ -245,8 +258,7 @@ impl Wording<'_> {
                 t.fill(Key::TurnAskVote, &[("received", &vote(received)), ("own", &vote(own))])
             }
             Consequence::CountsAck { have, .. } => {
-                let voters = self.view.servers.iter().filter(|server| server.kind == MemberKind::Participant);
-                t.fill(Key::TurnAskCommit, &[("have", &have), ("all", &voters.count())])
+                t.fill(Key::TurnAskCommit, &[("have", &have), ("all", &self.voters())])
             }
             Consequence::StoresEpoch | Consequence::RefusesEpoch => {
                 t.fill(Key::TurnAskEpoch, &[("epoch", &server.map(|server| server.accepted).unwrap_or_default())])

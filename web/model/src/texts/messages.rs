@@ -67,6 +67,7 @@ fn session_key(is_valid: bool) -> Key {
 /// `/x=A`, `−/x` or `+session`.
 pub fn transaction(t: &Texts, entry: &Transaction) -> String {
     match entry {
+        Transaction::Write { path, .. } if path == "/zookeeper/config" => t.t(Key::ServerMembers),
         Transaction::Write { path, value: Some(value) } => format!("{path}={value}"),
         Transaction::Write { path, value: None } => path.clone(),
         Transaction::Delete(path) => format!("−{path}"),

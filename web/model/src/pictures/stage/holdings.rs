@@ -176,7 +176,7 @@ impl Canvas<'_> {
                 messages::transaction(t, transaction).replacen(path, &last_name(path), 1)
             }
             (None, Transaction::Write { path, .. }) if path.starts_with(LOAD_ZNODE) => t.t(Key::SiteWrite),
-            (None, Transaction::Write { path, .. }) if path == "/zookeeper/config" => t.t(Key::ServerMembers),
+
             _ if transaction.is_refusal() => t.t(Key::LogsRefusal),
             (_, Transaction::OpenSession) => t.t(Key::ServerSession),
             (_, Transaction::CloseSession) => t.t(Key::LogsSessionClosed),

@@ -152,3 +152,19 @@ fn an_entry_of_every_protocol_can_be_followed() {
         assert!(follow(&mut state, entry).len() >= 5, "{protocol}");
     }
 }
+
+#[test]
+fn a_followed_ack_says_what_its_leader_really_needs() {
+    for (lesson, expected, wrong) in [
+        ("members-change", "of the old voters", "something earlier"),
+        ("two-copies", "enough for this leader", "1 disk is a majority"),
+    ] {
+        let mut state = State::at(&format!("#/s/{lesson}?paused&follow"));
+        let mut story = Vec::new();
+        while state.timeline().driver().outcome().is_none() {
+            state.act(Action::NextMessage);
+            story.push(said(&mut state));
+        }
+        assert!(count(&story, expected) > 0 && count(&story, wrong) == 0, "{story:#?}");
+    }
+}
