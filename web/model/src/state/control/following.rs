@@ -54,8 +54,11 @@ impl State {
             return self.show_in_puzzle(thread);
         }
 
-        let moments = thread.moments(self.timeline());
-        let Some(&first) = moments.first() else { return self.notify(Notice::new(Key::FollowNoThread)) };
+        let mut moments = thread.moments(self.timeline());
+        let missing = if moments.is_empty() { Key::FollowNoThread } else { Key::FollowBeforeLesson };
+        let start = self.viewpoint().end_of_lead_in(&self.playback);
+        moments.retain(|moment| *moment > start);
+        let Some(&first) = moments.first() else { return self.notify(Notice::new(missing)) };
         self.leave_welcome();
         self.stand_still();
 

@@ -168,3 +168,12 @@ fn a_followed_ack_says_what_its_leader_really_needs() {
         assert!(count(&story, expected) > 0 && count(&story, wrong) == 0, "{story:#?}");
     }
 }
+
+#[test]
+fn an_entry_of_the_preparation_does_not_lead_out_of_the_lesson() {
+    let mut state = State::at("#/turn/one-write?seed=7");
+    let moment = state.timeline().moment();
+    state.act(Action::Follow(last_entry(&state)));
+
+    assert!(state.notice.is_some() && state.timeline().moment() == moment);
+}

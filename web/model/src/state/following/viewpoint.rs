@@ -65,9 +65,14 @@ impl<'a> Viewpoint<'a> {
 
     /// What has prepared a lesson is not followed.
     pub(super) fn start_of_story(self, playback: &Playback) -> u64 {
+        if self.mode.lesson_follows() { self.end_of_lead_in(playback) } else { 0 }
+    }
+
+    /// The last moment of the steps before a lesson's first passage.
+    pub(in crate::state) fn end_of_lead_in(self, playback: &Playback) -> u64 {
         let has_lead_in =
             self.mode.scenario().and_then(|run| run.steps().first()).is_some_and(|step| step.note.is_none());
         let first_passage = playback.timeline.scenario_steps().iter().copied().find(|start| *start > 0);
-        if has_lead_in && self.mode.lesson_follows() { first_passage.unwrap_or(playback.timeline.moment()) } else { 0 }
+        if has_lead_in { first_passage.unwrap_or(playback.timeline.moment()) } else { 0 }
     }
 }
