@@ -228,3 +228,12 @@ fn a_handout_has_room_for_the_logs() {
     let scene = Scene { size: crate::handout::SIZE, smallest_type: crate::handout::SMALLEST_TYPE, ..state.scene() };
     assert_eq!(with_class(&Stage::still(&scene).drawing.root, "is-discarded").len(), 4);
 }
+
+#[test]
+fn votes_that_cannot_reach_their_candidate_are_not_shown_as_enough() {
+    let mut state = State::at_start_of("relayed-votes", Lang::En);
+    while state.question().is_none() {
+        assert!(state.finish_passage());
+    }
+    assert!(shown(&state).contains("Server 5 has received 2 of 3"), "{}", shown(&state));
+}

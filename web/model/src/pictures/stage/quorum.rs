@@ -8,7 +8,7 @@ use crate::follow::Presentation;
 use crate::follow::reaction::{Consequence, Reaction};
 use crate::geometry::Area;
 use crate::pictures::colours::epoch_class;
-use crate::pictures::islands::{Island, is_established};
+use crate::pictures::islands::{Island, is_cut, is_established};
 use crate::pictures::quorum_rule::QuorumRule;
 use crate::texts::Key;
 use crate::texts::protocols;
@@ -18,7 +18,7 @@ use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::Command;
 use zebu_core::typed::trace::TraceEvent;
 use zebu_core::typed::view::protocol::{Stage, StepKind};
-use zebu_core::typed::view::{ConfigView, DisplayState, MembersView, Place, ServerView};
+use zebu_core::typed::view::{ConfigView, DisplayState, MembersView, Place, ServerView, WorldView};
 
 struct Tally {
     kind: Counted,
@@ -139,7 +139,7 @@ impl Canvas<'_> {
 
         let followed = self.reaction().map(|reaction| reaction.place);
         let other = if island.is_electing(&self.rule) {
-            votes(island, &self.rule, followed).or_else(|| raft_votes(island))
+            votes(self.scene.view, island, &self.rule, followed).or_else(|| raft_votes(island))
         } else {
             island.leader.filter(|leader| !waits(leader)).and_then(|leader| self.last_decision(leader, island))
         };
@@ -321,8 +321,8 @@ fn cuts_off(event: &TraceEvent, leader: ServerId) -> bool {
 }
 
 /// The votes for the best candidate, as they have arrived at one server: the followed one, else one that has counted
-/// a quorum, else the candidate.
-fn votes(island: &Island<'_>, rule: &QuorumRule, followed: Option<Place>) -> Option<Tally> {
+/// a quorum which reaches the candidate, else the candidate.
+fn votes(view: &WorldView, island: &Island<'_>, rule: &QuorumRule, followed: Option<Place>) -> Option<Tally> {
     let counts = island.servers.iter().filter_map(|server| {
         let vote = server.vote.filter(|vote| server.state == DisplayState::Looking && vote.leader != ServerId::NONE)?;
         let by: Vec<ServerId> =
@@ -331,7 +331,8 @@ fn votes(island: &Island<'_>, rule: &QuorumRule, followed: Option<Place>) -> Opt
     });
     let (counter, vote, by) = counts.max_by_key(|(server, vote, by)| {
         let is_followed = Some(Place::Server(server.id)) == followed;
-        (is_followed, rule.is_met(by, server.quorum), server.round, *vote, server.id == vote.leader)
+        let heard: Vec<ServerId> = by.iter().copied().filter(|voter| !is_cut(view, *voter, vote.leader)).collect();
+        (is_followed, rule.is_met(&heard, server.quorum), server.round, *vote, server.id == vote.leader)
     })?;
 
     let kind = match rule.is_met(&by, counter.quorum) {
