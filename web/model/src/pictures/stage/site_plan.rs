@@ -59,7 +59,7 @@ impl Grid {
         })
     }
 
-    /// The centres of the footprints, site by site. Each site takes the pattern with the fewest links behind footprints.
+    /// The centres of the footprints, site by site. Each site takes the pattern with the fewest links behind discs.
     pub fn centres(&self, plan: &SitePlan, sites: &[Vec<ServerId>]) -> Vec<Vec<Point>> {
         let rooms = sites.iter().zip(&plan.areas).map(|(ids, area)| (self.room(plan, *area, ids.len()), ids.len()));
         let mut chosen: Vec<Vec<Point>> = rooms.clone().map(|(room, count)| room.grid(count)).collect();
@@ -88,7 +88,7 @@ impl Grid {
 
     fn hidden_links(&self, centres: &[Point]) -> usize {
         let hides = |at: &Point, a: &Point, b: &Point| {
-            at != a && at != b && Area::around(*at, self.footprint.0, self.footprint.1).is_crossed(*a, *b)
+            at != a && at != b && Area::around(*at, 0.0, 0.0).grown(self.type_size * 1.5).is_crossed(*a, *b)
         };
         let links = centres.iter().enumerate().flat_map(|(index, a)| centres[..index].iter().map(move |b| (a, b)));
         links.filter(|(a, b)| centres.iter().any(|at| hides(at, a, b))).count()
