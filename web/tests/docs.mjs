@@ -79,7 +79,7 @@ async function firstScreen(locale) {
       frames.push({ png: await page.screenshot(), ms: FRAME_MS });
     }
   };
-  await record(3000);
+  await record(5000);
   await page.locator('.invitation .primary').focus();
   await record(600);
   await page.keyboard.press('Enter');
