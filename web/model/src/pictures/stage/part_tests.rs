@@ -237,3 +237,13 @@ fn votes_that_cannot_reach_their_candidate_are_not_shown_as_enough() {
     }
     assert!(shown(&state).contains("Server 5 has received 2 of 3"), "{}", shown(&state));
 }
+
+#[test]
+fn a_handout_has_all_rules_in_full() {
+    for lesson in ["one-write", "one-election", "one-recovery"] {
+        let state = State::at(&format!("#/s/{lesson}?run=end"));
+        let scene = Scene { size: crate::handout::SIZE, smallest_type: crate::handout::SMALLEST_TYPE, ..state.scene() };
+        let rules = words_of(&Stage::still(&scene).drawing.root, "follow-rule");
+        assert!(rules.len() == 4 && !rules.concat().contains('…'), "{rules:?}");
+    }
+}

@@ -15,7 +15,10 @@ const LOG: (f64, f64) = (1.35, 2.9);
 /// The least height of the znodes, and that of two compared votes, which take their place.
 const ZNODES: f64 = 5.0;
 pub(super) const COMPARISON: f64 = 6.1;
+/// The height of the rules, and that of all four in a picture that is narrower than `ROOMY`.
 const RULES: f64 = 4.3;
+const TALL_RULES: f64 = 6.3;
+const ROOMY: f64 = 62.0;
 /// The least width for parts side by side, in the smallest type.
 const WIDE: f64 = 46.0;
 
@@ -47,7 +50,11 @@ impl Regions {
         let (width, height) = scene.size;
         let is_wide = width >= scene.smallest_type * WIDE && width >= height * 1.25;
         let needs = Needs::new(scene, has_sites, is_wide);
-        let rules = if scene.options.follows { RULES } else { 0.0 };
+        let rules = match scene.options.follows {
+            true if is_wide && width < scene.smallest_type * ROOMY => TALL_RULES,
+            true => RULES,
+            false => 0.0,
+        };
         let type_size = match is_wide {
             true => {
                 scene.type_size(68.0, rules + PHASES + needs.around_logs + needs.servers * 1.55 + needs.znodes + 1.0)

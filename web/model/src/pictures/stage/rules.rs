@@ -8,9 +8,8 @@ use crate::follow::reaction::Consequence;
 use crate::follow::rules::{RULES, Topic};
 use crate::geometry::Area;
 
-/// The width that all rules need, in type sizes.
-const ALL_RULES: f64 = 55.0;
-const MAX_LINES: usize = 3;
+/// The height of a line, in type sizes.
+const LINE: f64 = 1.15;
 /// What a rule needs besides its words, for its number and the ends of its lines, in type sizes.
 const MARGIN: f64 = 9.0;
 
@@ -23,7 +22,7 @@ impl Canvas<'_> {
         let mut list = Group::new("rules", "follow-rules").label(title.clone());
         list.rect("plain-box", area, size * 0.6);
 
-        if area.width() >= self.regions.type_size * ALL_RULES {
+        if self.regions.is_wide {
             let lengths = (1..=RULES).map(|number| text::width(&topic.rule(self.scene.texts, number), 1.0) + MARGIN);
             for (number, (left, right)) in (1..).zip(divide(area.left, area.right, 0.0, lengths.collect())) {
                 let own = Area { left, right, ..area };
@@ -46,7 +45,8 @@ impl Canvas<'_> {
 
     fn rule(&self, topic: Topic, number: usize, area: Area, decides: bool) -> Group {
         let size = self.regions.type_size;
-        let lines = text::wrap(&topic.rule(self.scene.texts, number), size, area.width() - size * 1.9, MAX_LINES);
+        let most = (area.height() / (size * LINE)) as usize;
+        let lines = text::wrap(&topic.rule(self.scene.texts, number), size, area.width() - size * 1.9, most);
         let mut rule = Group::new(number, "follow-rule").class_if(decides, "decides");
         rule.rect(if decides { "follow-changed" } else { "touch-area" }, area, size * 0.5);
         rule.text(
@@ -58,7 +58,7 @@ impl Canvas<'_> {
         );
 
         for (index, line) in lines.iter().enumerate() {
-            let y = area.middle().y + size * 1.15 * (index as f64 - (lines.len() - 1) as f64 / 2.0);
+            let y = area.middle().y + size * LINE * (index as f64 - (lines.len() - 1) as f64 / 2.0);
             rule.text(
                 if decides { "" } else { "soft-text" },
                 point(area.left + size * 1.7, y),
