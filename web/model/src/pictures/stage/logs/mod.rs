@@ -79,7 +79,7 @@ impl Canvas<'_> {
             .chain([(EntryState::Committed, Key::LogsApplied)])
         {
             let words = t.t(meaning);
-            let sample = Area::around(end.moved(-text::width(&words, size) - size * 0.6, 0.0), size * 1.1, size * 0.8);
+            let sample = Area::around(end.moved(-text::width(&words, size) - size * 0.8, 0.0), size * 1.1, size * 0.8);
             if sample.left < after_title {
                 break;
             }
@@ -88,7 +88,9 @@ impl Canvas<'_> {
             key.add(parts::entry(meaning.name(), sample, size * 0.6, state, ""));
             end.x = sample.left - size * 0.6;
         }
-        key
+
+        // One meaning alone would read as the state of the logs.
+        if key.groups.len() > 1 { key } else { Group::new("key", "") }
     }
 
     /// The name of each epoch, above its columns.
