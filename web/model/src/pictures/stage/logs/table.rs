@@ -110,7 +110,8 @@ fn is_old_session(canvas: &Canvas<'_>, column: &Column) -> bool {
     let servers = &canvas.scene.view.servers;
     let is_outgrown = column.cells.len() == servers.len() && servers.iter().any(|server| server.logged > zxid);
     let matters = |server: &ServerView| {
-        (server.logged == zxid && !is_outgrown) || server.outstanding.iter().any(|(open, _)| *open == zxid)
+        (server.logged == zxid && !(is_outgrown && server.serving))
+            || server.outstanding.iter().any(|(open, _)| *open == zxid)
     };
     let is_session = |server| canvas.transaction_at(Place::Server(server), zxid).is_some_and(Transaction::is_session);
     column.cells.iter().all(|(server, _)| is_session(*server)) && !servers.iter().any(matters)

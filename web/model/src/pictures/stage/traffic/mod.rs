@@ -200,7 +200,10 @@ impl Way {
             && flight.lost
             && !island.members.contains(&receiver)
         {
-            to = island.area.grown(layout.type_size * 0.6).exit(from, to);
+            // It must not come to rest on the title or the count.
+            let room =
+                Area { top: island.body.top, bottom: island.body.bottom, ..island.area.grown(layout.type_size * 0.6) };
+            to = room.exit(room.nearest(from), to);
             barrier = Some(1.0);
         }
         Some(Way { from, to, sent: flight.sent.0 as f64, due: flight.due.0 as f64, barrier, held: None })
