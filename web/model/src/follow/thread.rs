@@ -58,7 +58,9 @@ impl Course {
 
         let mut ahead = timeline.ahead();
         let end = timeline.world().now() + HORIZON;
-        for _ in 0..MAX_MOVES {
+        // The next passage may be the answer to an open question.
+        let moves = if timeline.driver().begins_passage() { 0 } else { MAX_MOVES };
+        for _ in 0..moves {
             let Some((moved, records)) = ahead.step() else { break };
             history.record(&records, ahead.moment());
 

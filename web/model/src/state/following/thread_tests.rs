@@ -177,3 +177,12 @@ fn an_entry_of_the_preparation_does_not_lead_out_of_the_lesson() {
 
     assert!(state.notice.is_some() && state.timeline().moment() == moment);
 }
+
+#[test]
+fn following_does_not_run_past_an_open_question() {
+    let mut state = State::at_start_of("leader-in-minority", crate::texts::Lang::En);
+    (0..5).for_each(|_| assert!(state.finish_passage()));
+
+    let moments = last_entry(&state).moments(state.timeline());
+    assert!(moments.last().is_some_and(|last| *last <= state.timeline().moment()), "{moments:?}");
+}
