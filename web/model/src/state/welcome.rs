@@ -118,8 +118,20 @@ impl Welcome {
             self.rest -= seconds;
         }
         // A command in the past would start a branch.
-        let writes = self.rest <= 0.0 && playback.timeline.moment() >= playback.timeline.end();
+        let writes =
+            self.rest <= 0.0 && !self.awaits_return(playback) && playback.timeline.moment() >= playback.timeline.end();
         WelcomeFrame::Play { pace: self.pace(situation, playback), writes }
+    }
+
+    /// Whether a server has yet to find the leader after a repair. New writes would push its lost one out of sight.
+    fn awaits_return(&self, playback: &Playback) -> bool {
+        let view = &playback.view;
+        let is_recent = self.disturbed_at.is_some_and(|at| view.at.0 <= at.0 + MAX_RECOVERY_TIME);
+        let is_whole =
+            view.links.iter().all(|link| !link.cut) && playback.leader().is_some_and(|leader| !leader.paused);
+        is_recent
+            && is_whole
+            && view.servers.iter().any(|server| server.state == DisplayState::Looking && !server.paused)
     }
 
     fn pace(&self, situation: Situation, playback: &Playback) -> usize {
@@ -140,6 +152,7 @@ impl Welcome {
             Situation::Healthy if is_storing && !is_overdue => CLOSE_PACE,
             _ if self.disturbed_at.is_none_or(|at| now > at.0 + MAX_RECOVERY_TIME) => USUAL_PACE,
             Situation::LeaderCutOff => TIMEOUT_PACE,
+            _ if self.awaits_return(playback) => TIMEOUT_PACE,
             Situation::Electing if elected(playback).is_some() => SYNC_PACE,
             Situation::Electing if votes_differ => CLOSE_PACE,
             Situation::Electing => RECOVERY_PACE,

@@ -95,3 +95,17 @@ fn free_mode_keeps_the_run_and_stops_the_writer() {
     assert!(state.layout.has_panels(&state.mode));
     assert!(!within(&mut state, 30.0, |state| value(state) != Some("23")));
 }
+
+#[test]
+fn a_server_returns_soon_after_its_links_are_repaired() {
+    let mut state = State::at("#/");
+    state.act(Action::Partition("1,2,3,4 | 5".into()));
+    assert!(within(&mut state, 30.0, |state| value(state) == Some("25")));
+
+    state.act(Action::Command(Command::HealAll));
+    assert!(within(&mut state, 12.0, |state| state
+        .view()
+        .servers
+        .iter()
+        .all(|server| server.serving && server.epoch.0 > 1)));
+}
