@@ -134,10 +134,9 @@ impl Canvas<'_> {
     /// What the logs would show as a dashed entry. Under load, that would only flicker.
     fn open_write(&self, server: &ServerView) -> Option<String> {
         let is_told = self.marks.is_scripted && self.epoch_word().is_some();
-        let cell = server
-            .log
-            .last()
-            .filter(|cell| is_told && server.serving && !cell.committed && !cell.transaction.is_session())?;
+        let cell = server.log.last().filter(|cell| {
+            is_told && server.serving && cell.synced && !cell.committed && !cell.transaction.is_session()
+        })?;
         Some(self.scene.texts.fill(Key::ServerLogged, &[("write", &self.transaction(&cell.transaction))]))
     }
 

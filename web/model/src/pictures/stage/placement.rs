@@ -303,7 +303,7 @@ impl Request {
             Geometry::Centres => room.datacentres(count),
         };
         let is_tight = room.gap(&wanted) < choice.detail.gap() * choice.type_size;
-        let keeps_roles = count <= 6 && choice.lines == 1 && choice.type_size == self.types.0;
+        let keeps_roles = (4..=6).contains(&count) && choice.lines == 1 && choice.type_size == self.types.0;
         let is_last_resort =
             self.islands.len() > 1 && !choice.has_margins && choice.type_size <= self.types.0.max(self.types.1 * 0.7);
         let allows_grid =
