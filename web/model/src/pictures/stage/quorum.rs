@@ -106,8 +106,11 @@ impl Canvas<'_> {
 
     /// The counts of all islands below the logs. ACKs stand at the column of their entry.
     pub(super) fn counts(&mut self, islands: &[Island<'_>], mut area: Area, rows: usize) -> Group {
-        let mut all: Vec<_> =
-            islands.iter().filter(|island| self.is_counting(island)).flat_map(|island| self.tallies(island)).collect();
+        let mut all: Vec<_> = islands
+            .iter()
+            .filter(|island| self.is_counting(island) && self.has_followed_server(island))
+            .flat_map(|island| self.tallies(island))
+            .collect();
         order::sort_by_key(&mut all, |row| row.first().map(Tally::rank));
 
         let height = area.height() / rows as f64;
@@ -231,6 +234,14 @@ impl Canvas<'_> {
         let tally = Tally::new(kind, about, &by, leader, island);
 
         vec![Tally { zxid: Some(*zxid), ..tally }]
+    }
+
+    /// While a server's reaction is followed, only its side is counted.
+    fn has_followed_server(&self, island: &Island<'_>) -> bool {
+        match self.reaction().map(|reaction| reaction.place) {
+            Some(Place::Server(id)) => island.servers.iter().any(|server| server.id == id),
+            Some(Place::Client(_)) | None => true,
+        }
     }
 
     /// While a write is followed, no other one is counted.
