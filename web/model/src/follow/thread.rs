@@ -144,9 +144,10 @@ impl Course {
 
         let tells = |sent: &SentMessage| sent.from == Place::Server(server) && sent.sent >= cast;
         let mut moments = self.of_vote(server, candidate, cast);
-        let first = self.messages().find(|sent| tells(sent) && sent.meaning() == Meaning::Vote(candidate));
-        let end = moments.last().copied().unwrap_or(u64::MAX);
-        moments.extend(first.and_then(SentMessage::delivered).filter(|arrival| *arrival < end));
+        let votes = self.messages().filter(|sent| tells(sent) && sent.meaning() == Meaning::Vote(candidate));
+        // Without a majority it may change nothing, and its arrival is all there is to see.
+        let end = moments.last().copied().filter(|last| *last > cast).unwrap_or(u64::MAX);
+        moments.extend(votes.filter_map(SentMessage::delivered).min().filter(|arrival| *arrival < end));
         Some(moments)
     }
 

@@ -186,3 +186,12 @@ fn following_does_not_run_past_an_open_question() {
     let moments = last_entry(&state).moments(state.timeline());
     assert!(moments.last().is_some_and(|last| *last <= state.timeline().moment()), "{moments:?}");
 }
+
+#[test]
+fn a_vote_in_a_minority_is_followed_to_its_arrival() {
+    let mut state = State::at_start_of("leader-in-minority", crate::texts::Lang::En);
+    (0..5).for_each(|_| assert!(state.finish_passage()));
+
+    let story = follow(&mut state, Thread::Vote(ServerId(4)));
+    assert_eq!(count(&story, "Server 4 tells server 5"), 1);
+}
