@@ -83,6 +83,7 @@ impl Wave {
         match (&self.kind, &*self.event) {
             (_, TraceEvent::Violation { .. } | TraceEvent::ProtocolViolation { .. }) => 7,
             (_, TraceEvent::Answered { .. } | TraceEvent::WatchFired { .. }) => 5,
+            (WaveKind::Failover(FailoverStep::Sync(Repair::Truncate | Repair::Replace)), _) => 6,
             (WaveKind::Write(WriteStep::Commit, ..), _) => 4,
             (WaveKind::Write(WriteStep::Proposal, ..), _) => 3,
             (WaveKind::Intervention, TraceEvent::Started { .. }) => 4,

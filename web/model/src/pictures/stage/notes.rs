@@ -91,6 +91,7 @@ impl Canvas<'_> {
         let key = match timer_arc::running(server, self.scene.view.at)? {
             (_, left) if left >= timer_arc::URGENT => return None,
             (TimerKind::LeaderSilent, _) => Key::ServerHearsNoLeader,
+            (TimerKind::QuorumSilent, _) if self.scene.is_asking => return None,
             (TimerKind::QuorumSilent, _) => Key::ServerHearsNoMajority,
             (TimerKind::Join, _) => Key::ServerMayGiveUp,
             (TimerKind::Votes | TimerKind::Finalize | TimerKind::Tick | TimerKind::Redial, _) => return None,
