@@ -123,15 +123,9 @@ impl Welcome {
         WelcomeFrame::Play { pace: self.pace(situation, playback), writes }
     }
 
-    /// Whether a server has yet to find the leader after a repair. New writes would push its lost one out of sight.
+    /// New writes would push the lost one of a returning server out of sight.
     fn awaits_return(&self, playback: &Playback) -> bool {
-        let view = &playback.view;
-        let is_recent = self.disturbed_at.is_some_and(|at| view.at.0 <= at.0 + MAX_RECOVERY_TIME);
-        let is_whole =
-            view.links.iter().all(|link| !link.cut) && playback.leader().is_some_and(|leader| !leader.paused);
-        is_recent
-            && is_whole
-            && view.servers.iter().any(|server| server.state == DisplayState::Looking && !server.paused)
+        self.disturbed_at.is_some_and(|at| playback.view.at.0 <= at.0 + MAX_RECOVERY_TIME) && has_straggler(playback)
     }
 
     fn pace(&self, situation: Situation, playback: &Playback) -> usize {
@@ -183,6 +177,16 @@ impl Situation {
             Some(_) => Situation::Healthy,
         }
     }
+}
+
+/// Whether all links work, and a running server has yet to find the leader or to get what it has missed.
+fn has_straggler(playback: &Playback) -> bool {
+    let view = &playback.view;
+    let Some(leader) = playback.leader().filter(|leader| !leader.paused) else { return false };
+    let is_behind = |server: &ServerView| {
+        server.state == DisplayState::Looking || (server.serving && server.logged < leader.committed)
+    };
+    view.links.iter().all(|link| !link.cut) && view.servers.iter().any(|server| !server.paused && is_behind(server))
 }
 
 /// The znode that the picture points at.
@@ -250,6 +254,7 @@ fn is_write_pending(playback: &Playback) -> bool {
 /// The one sentence above the picture.
 pub fn sentence(playback: &Playback, texts: &Texts) -> String {
     match Situation::of(playback) {
+        Situation::Healthy | Situation::NewLeader(_) if has_straggler(playback) => texts.t(Key::WelcomeBehind),
         Situation::Healthy => texts.t(Key::WelcomeHealthy),
         Situation::Reduced(count) => texts.fill(Key::WelcomeReduced, &[("n", &count)]),
         Situation::LeaderCutOff => texts.t(Key::WelcomeCutOff),

@@ -109,3 +109,17 @@ fn a_server_returns_soon_after_its_links_are_repaired() {
         .iter()
         .all(|server| server.serving && server.epoch.0 > 1)));
 }
+
+#[test]
+fn servers_that_have_missed_writes_are_not_said_to_keep_the_same_data() {
+    let mut state = State::at("#/");
+    state.act(Action::Partition("1,2,5 | 3,4".into()));
+    assert!(within(&mut state, 30.0, |state| value(state) == Some("25")));
+
+    state.act(Action::Command(Command::HealAll));
+    state.look();
+    assert!(super::welcome::sentence(&state.playback, &state.texts).starts_with("Not all servers"));
+    assert!(
+        within(&mut state, 15.0, |state| super::welcome::sentence(&state.playback, &state.texts).starts_with("Five"))
+    );
+}
