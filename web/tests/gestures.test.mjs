@@ -116,7 +116,7 @@ for (const [press, options] of [[mouse, { viewport: { width: 1366, height: 768 }
     const lab = await firstScreen();
     await choose(lab, '.server[data-key="1"]', 'Cut it off from the others');
     await lab.page.locator(client('B')).waitFor();
-    await written(lab, '/orders', '24').waitFor();
+    await written(lab, '/orders', /2[4-9]|[3-9][0-9]/).waitFor();
     await lab.pause();
     await assertOnOneIsland(lab, 'A', 1);
 

@@ -215,11 +215,19 @@ pub(super) fn next_write(playback: &Playback) -> Option<Command> {
 
     let line = match leader.tree.iter().find(|znode| znode.path == ZNODE) {
         Some(znode) => {
-            format!("set {ZNODE} {}", znode.data.parse::<u32>().map_or(FIRST_VALUE, |value| value.wrapping_add(1)))
+            // With the value that is stuck behind a wall, the lost write would look committed.
+            let next = znode.data.parse::<u32>().map_or(FIRST_VALUE, |value| value.wrapping_add(1));
+            format!("set {ZNODE} {}", next.wrapping_add(is_stuck(playback, next).into()))
         }
         None => format!("create {ZNODE} {FIRST_VALUE}"),
     };
     Some(Command::Ask { client: writer.id, line, via: None })
+}
+
+fn is_stuck(playback: &Playback, value: u32) -> bool {
+    let running = playback.view.servers.iter().filter(|server| server.state != DisplayState::Down);
+    let mut open = running.filter_map(|server| server.log.last()).filter(|cell| !cell.committed);
+    open.any(|cell| cell.transaction.value_of(ZNODE) == Some(&value.to_string()))
 }
 
 /// The client whose turn it is to write, if it exists.

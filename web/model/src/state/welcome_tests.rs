@@ -62,12 +62,12 @@ fn writes_resume_soon_whenever_the_leader_is_stopped() {
 fn writes_resume_after_a_partition_and_after_a_lost_quorum() {
     let mut state = first_screen();
     state.reduce(Action::Partition("1,5 | 2,3,4".into()));
-    assert!(within(&mut state, 15.0, |state| value(state) == Some("24")));
+    assert!(within(&mut state, 15.0, |state| value(state) == Some("25")));
 
     command(&mut state, Command::Kill { server: ServerId(2) });
     assert!(!within(&mut state, 120.0, |state| Situation::of(&state.playback) != Situation::NoQuorum));
     command(&mut state, Command::HealAll);
-    assert!(within(&mut state, 25.0, |state| value(state) == Some("26")));
+    assert!(within(&mut state, 25.0, |state| value(state) == Some("27")));
 }
 
 #[test]
@@ -122,4 +122,14 @@ fn servers_that_have_missed_writes_are_not_said_to_keep_the_same_data() {
     assert!(
         within(&mut state, 15.0, |state| super::welcome::sentence(&state.playback, &state.texts).starts_with("Five"))
     );
+}
+
+#[test]
+fn the_majority_does_not_write_the_value_that_the_minority_loses() {
+    let mut state = State::at("#/");
+    assert!(within(&mut state, 5.0, |state| state.view().clients[0].waiting.is_some()));
+    state.act(Action::Partition("1,5 | 2,3,4".into()));
+
+    assert!(within(&mut state, 40.0, |state| value(state).is_some_and(|value| value != "23")));
+    assert_eq!(value(&state), Some("25"));
 }
