@@ -133,3 +133,11 @@ fn the_majority_does_not_write_the_value_that_the_minority_loses() {
     assert!(within(&mut state, 40.0, |state| value(state).is_some_and(|value| value != "23")));
     assert_eq!(value(&state), Some("25"));
 }
+
+#[test]
+fn routine_writes_leave_the_headline_alone() {
+    let mut state = first_screen();
+    let first = super::welcome::sentence(&state.playback, &state.texts);
+
+    assert!(!within(&mut state, 120.0, |state| super::welcome::sentence(&state.playback, &state.texts) != first));
+}

@@ -141,7 +141,9 @@ fn an_election_beside_the_old_leader_has_its_phase_and_its_count() {
     for faults in [vec![Command::Pause { server: leader }], cuts(true), cuts(false)] {
         let mut state = elected("servers=5");
         done(&mut state, 1, "create /x old");
-        faults.into_iter().for_each(|fault| state.act(Action::Command(fault)));
+        for fault in faults {
+            state.act(Action::Command(fault));
+        }
 
         step_until(&mut state, |state| state.narrator().caption().text.contains("has counted a majority"));
         assert_eq!(words_of(&picture(&state), "is-current"), ["Election"]);
