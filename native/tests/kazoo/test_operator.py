@@ -193,7 +193,8 @@ def scrape(server):
     samples = {}
     for line in body.decode().splitlines():
         if line.startswith("#"):
-            assert re.fullmatch(r"# (HELP|TYPE) [a-zA-Z_]\w* \S+", line), line
+            # Each explanation is a sentence of three words or more.
+            assert re.fullmatch(r"# (HELP [a-zA-Z_]\w* [A-Z0-9]\S*( \S+){2,}\.|TYPE [a-zA-Z_]\w* \S+)", line), line
             continue
         sample = re.fullmatch(r'([a-zA-Z_]\w*(?:\{(?:\w+="[^"]*",?)+\})?) (NaN|-?\d+\.\d+(?:e-?\d+)?)', line)
         assert sample, line

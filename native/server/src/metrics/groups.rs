@@ -7,13 +7,65 @@ use super::report::Report;
 use super::summary::{Keyed, Summary};
 use zebu_protocol::wire::op::OpCode;
 
-/// Adds fields to a report under their own names.
-macro_rules! write_fields {
-    ($out:expr, $group:expr; $($method:ident: $($field:ident),*;)*) => {
-        $($($out.$method(stringify!($field), write_fields!(@$method $group.$field));)*)*
+/// Declares a group. The name of each reported field is that of its metric, and its comment is the metric's `# HELP`.
+macro_rules! group {
+    (
+        $(#[$doc:meta])*
+        $group:ident {
+            $($(#[doc = $help:literal])+ $name:ident: $kind:ty = $empty:expr,)*
+        }
+        $(others {
+            $($(#[$other_doc:meta])* $other:ident: $other_kind:ty,)*
+        })?
+    ) => {
+        $(#[$doc])*
+        #[derive(Clone, Debug)]
+        pub struct $group {
+            $($(#[doc = $help])+ pub $name: $kind,)*
+            $($($(#[$other_doc])* pub $other: $other_kind,)*)?
+        }
+
+        impl Default for $group {
+            fn default() -> $group {
+                $group { $($name: $empty,)* $($($other: Default::default(),)*)? }
+            }
+        }
+
+        impl $group {
+            pub(super) fn write_fields(&self, out: &mut Report) {
+                $(Field::write_to(&self.$name, out, stringify!($name), concat!($($help),+).trim_start());)*
+            }
+        }
     };
-    (@counter $value:expr) => { $value };
-    (@$method:ident $value:expr) => { &$value };
+}
+
+/// What a group can report.
+trait Field {
+    fn write_to(&self, out: &mut Report, name: &'static str, help: &'static str);
+}
+
+impl Field for u64 {
+    fn write_to(&self, out: &mut Report, name: &'static str, help: &'static str) {
+        out.counter(name, *self, help);
+    }
+}
+
+impl Field for Summary {
+    fn write_to(&self, out: &mut Report, name: &'static str, help: &'static str) {
+        out.summary(name, self, help);
+    }
+}
+
+impl Field for Keyed {
+    fn write_to(&self, out: &mut Report, name: &'static str, help: &'static str) {
+        out.keyed(name, self, help);
+    }
+}
+
+impl Field for QuotaRefusals {
+    fn write_to(&self, out: &mut Report, name: &'static str, help: &'static str) {
+        self.iter().for_each(|(key, count)| out.keyed_counter(name, key, count, help));
+    }
 }
 
 /// The last, the smallest and the largest size in bytes.
@@ -82,6 +134,12 @@ const OP_GROUPS: [(&str, &[OpCode]); 23] = [
 #[derive(Clone, Debug)]
 pub struct OpCounts([u64; OpCounts::CODES]);
 
+impl Default for OpCounts {
+    fn default() -> OpCounts {
+        OpCounts([0; OpCounts::CODES])
+    }
+}
+
 impl OpCounts {
     /// The codes of operations are from -11 to 107.
     const CODES: usize = 128;
@@ -102,65 +160,63 @@ impl OpCounts {
         let codes = (-16..).zip(self.0);
         codes.filter(|(_, count)| *count > 0).filter_map(|(code, count)| Some((OpCode::from_code(code)?, count)))
     }
-}
 
-/// The metrics of client connections.
-#[derive(Clone, Debug)]
-pub struct ClientMetrics {
-    /// Received frames, including four-letter words.
-    pub packets_received: u64,
-    /// Sent frames.
-    pub packets_sent: u64,
-    /// Bytes of received frames.
-    pub bytes_received_count: u64,
-    /// Bytes of sent frames.
-    pub response_bytes: u64,
-    /// Bytes of sent watch events.
-    pub watch_bytes: u64,
-    /// Failed authentications.
-    pub auth_failed: u64,
-    /// Requests refused because they waited too long.
-    pub throttled_ops: u64,
-    /// Completed requests by operation.
-    pub ops: OpCounts,
-    /// Sizes of responses without their length prefix.
-    pub response_sizes: Sizes,
-    /// Reads: from the arrival of the request until the response is written to the socket.
-    pub readlatency: Summary,
-    /// The same for writes.
-    pub updatelatency: Summary,
-    /// How long reads waited for earlier writes of their session.
-    pub read_commitproc_time_ms: Summary,
-    /// From submitting a write until it is applied on this server.
-    pub write_commitproc_time_ms: Summary,
-    /// How long requests were throttled.
-    pub request_throttle_queue_time_ms: Summary,
-    /// The number of used connection tokens, at each new session.
-    pub connection_token_deficit: Summary,
-    /// Bytes read, by namespace (the first name of the path).
-    pub read_per_namespace: Keyed,
-}
+    fn write_to(&self, out: &mut Report) {
+        out.counter(
+            "op_count_total",
+            self.iter().map(|(_, count)| count).sum(),
+            "Answered requests of all operations.",
+        );
 
-impl Default for ClientMetrics {
-    fn default() -> ClientMetrics {
-        ClientMetrics {
-            packets_received: 0,
-            packets_sent: 0,
-            bytes_received_count: 0,
-            response_bytes: 0,
-            watch_bytes: 0,
-            auth_failed: 0,
-            throttled_ops: 0,
-            ops: OpCounts([0; OpCounts::CODES]),
-            response_sizes: Sizes::default(),
-            readlatency: Summary::time_in_detail(),
-            updatelatency: Summary::time_in_detail(),
-            read_commitproc_time_ms: Summary::time_in_detail(),
-            write_commitproc_time_ms: Summary::time_in_detail(),
-            request_throttle_queue_time_ms: Summary::time_in_detail(),
-            connection_token_deficit: Summary::plain(),
-            read_per_namespace: Keyed::new(Summary::plain()),
+        for (name, ops) in OP_GROUPS {
+            let count = self.iter().filter(|(op, _)| ops.contains(op)).map(|(_, count)| count).sum();
+            let names: Vec<_> = ops.iter().map(|op| op.name()).collect();
+            out.counter(format!("op_count_{name}"), count, format!("Answered requests: {}.", names.join(", ")));
         }
+
+        for (op, count) in self.iter().filter(|(op, _)| OP_GROUPS.iter().all(|(name, _)| *name != op.name())) {
+            out.counter(format!("op_count_{}", op.name()), count, format!("Answered requests: only {}.", op.name()));
+        }
+    }
+}
+
+group! {
+    /// The metrics of client connections.
+    ClientMetrics {
+        /// Bytes received from clients.
+        bytes_received_count: u64 = 0,
+        /// Bytes sent to clients.
+        response_bytes: u64 = 0,
+        /// Bytes of the watch events that were sent to clients.
+        watch_bytes: u64 = 0,
+        /// Requests that were refused because they had waited longer than `throttled_op_wait_time`.
+        throttled_ops: u64 = 0,
+        /// Milliseconds from the arrival of a read until its response is sent.
+        readlatency: Summary = Summary::time_in_detail(),
+        /// Milliseconds from the arrival of a write until its response is sent.
+        updatelatency: Summary = Summary::time_in_detail(),
+        /// Milliseconds that a read waited for earlier writes of its session.
+        read_commitproc_time_ms: Summary = Summary::time_in_detail(),
+        /// Milliseconds from submitting a write until this server has applied it.
+        write_commitproc_time_ms: Summary = Summary::time_in_detail(),
+        /// Milliseconds that a request waited because of `request_throttle_max_requests`.
+        request_throttle_queue_time_ms: Summary = Summary::time_in_detail(),
+        /// The connection tokens that were in use when a client asked for a session.
+        connection_token_deficit: Summary = Summary::plain(),
+        /// Bytes of a read. The key is the first name in its path.
+        read_per_namespace: Keyed = Keyed::new(Summary::plain()),
+    }
+    others {
+        /// Received frames, including four-letter words.
+        packets_received: u64,
+        /// Sent frames.
+        packets_sent: u64,
+        /// Failed authentications.
+        auth_failed: u64,
+        /// Completed requests by operation.
+        ops: OpCounts,
+        /// Sizes of responses without their length prefix.
+        response_sizes: Sizes,
     }
 }
 
@@ -186,135 +242,89 @@ impl ClientMetrics {
     }
 
     pub(super) fn write_to(&self, out: &mut Report) {
-        write_fields!(out, self;
-            counter: bytes_received_count, response_bytes, watch_bytes, throttled_ops;
-            summary: readlatency, updatelatency, read_commitproc_time_ms, write_commitproc_time_ms,
-                request_throttle_queue_time_ms, connection_token_deficit;
-            keyed: read_per_namespace;
-        );
-        out.gauge("packets_received", self.packets_received);
-        out.gauge("packets_sent", self.packets_sent);
-        out.gauge("auth_failed_count", self.auth_failed);
-        out.counter("op_count_total", self.ops.iter().map(|(_, count)| count).sum());
-        for (name, ops) in OP_GROUPS {
-            let counts = self.ops.iter().filter(|(op, _)| ops.contains(op)).map(|(_, count)| count);
-            out.counter(format!("op_count_{name}"), counts.sum());
-        }
-        for (op, count) in self.ops.iter().filter(|(op, _)| OP_GROUPS.iter().all(|(name, _)| *name != op.name())) {
-            out.counter(format!("op_count_{}", op.name()), count);
-        }
+        self.write_fields(out);
+        self.ops.write_to(out);
+
+        out.gauge("packets_received", self.packets_received, "Requests and four-letter words received from clients.");
+        out.gauge("packets_sent", self.packets_sent, "Responses and watch events sent to clients.");
+        out.gauge("auth_failed_count", self.auth_failed, "Failed authentications of clients.");
+
         let [last, min, max] = self.response_sizes.values();
-        out.gauge("last_client_response_size", last);
-        out.gauge("min_client_response_size", min);
-        out.gauge("max_client_response_size", max);
+        out.gauge("last_client_response_size", last, "Bytes of the last response, or -1 if there was none.");
+        out.gauge("min_client_response_size", min, "Bytes of the smallest response, or -1 if there was none.");
+        out.gauge("max_client_response_size", max, "Bytes of the largest response, or -1 if there was none.");
     }
 }
 
-/// The metrics of the owner thread: elections, proposals, commits.
-#[derive(Clone, Debug)]
-pub struct OwnerMetrics {
-    /// Leader: the connections of observers.
-    pub observers: Observers,
-    /// Leader: writes and handshakes that it has received.
-    pub prep_processor_request_queued: u64,
-    /// Transactions committed while this server served clients.
-    pub request_commit_queued: u64,
-    /// Leader: transactions proposed.
-    pub proposal_count: u64,
-    /// Leader: transactions committed.
-    pub commit_count: u64,
-    /// Leader: learners that were synced with a snapshot.
-    pub snap_count: u64,
-    /// Leader: learners that were synced with a diff or by truncation.
-    pub diff_count: u64,
-    /// Elections started.
-    pub looking_count: u64,
-    /// Leader: expired sessions.
-    pub stale_sessions_expired: u64,
-    /// Learner: received proposals.
-    pub learner_proposal_received_count: u64,
-    /// Learner: received commits.
-    pub learner_commit_received_count: u64,
-    /// Learner: sessions that the leader was asked to validate.
-    pub revalidate_count: u64,
-    /// Digest mismatches between this server's tree and the leader's. The server stops after one.
-    pub digest_mismatches_count: u64,
-    /// Other fatal errors.
-    pub unrecoverable_error_count: u64,
-    /// Leader: sizes of proposals.
-    pub proposal_sizes: Sizes,
-    /// The length of the mailbox when the owner thread reads it.
-    pub prep_processor_queue_size: Summary,
-    /// Leader: the time to turn a client's write into a proposal.
-    pub prep_process_time: Summary,
-    /// Leader: from the creation of a transaction until a quorum has acknowledged it.
-    pub quorum_ack_latency: Summary,
-    /// Leader: from the creation of a transaction to each server's acknowledgement. The key is the server.
-    pub ack_latency: Keyed,
-    /// Learner: from the creation of a transaction to its arrival, by both servers' wall clocks.
-    pub proposal_latency: Summary,
-    /// Learner: to the acknowledgement.
-    pub proposal_ack_creation_latency: Summary,
-    /// Learner: to the commit.
-    pub commit_propagation_latency: Summary,
-    /// From the creation of a transaction until it is applied here, by both servers' wall clocks.
-    pub propagation_latency: Summary,
-    /// The duration of elections.
-    pub election_time: Summary,
-    /// Follower: from the end of the election until it is synced.
-    pub follower_sync_time: Summary,
-    /// Observer: the same.
-    pub observer_sync_time: Summary,
-    /// Leader: concurrent syncs with a snapshot, at each start of one.
-    pub inflight_snap_count: Summary,
-    /// Leader: concurrent syncs with a diff, at each start of one.
-    pub inflight_diff_count: Summary,
-    /// How long the server did not serve clients.
-    pub unavailable_time: Summary,
-    /// Leader: from the start of the election until it is established.
-    pub leader_unavailable_time: Summary,
-    /// Bytes written, by namespace (the first name of the path).
-    pub write_per_namespace: Keyed,
-    /// Leader: writes that a hard quota refused.
-    pub quota_refusals: QuotaRefusals,
-}
-
-impl Default for OwnerMetrics {
-    fn default() -> OwnerMetrics {
-        OwnerMetrics {
-            observers: Observers::default(),
-            prep_processor_request_queued: 0,
-            request_commit_queued: 0,
-            proposal_count: 0,
-            commit_count: 0,
-            snap_count: 0,
-            diff_count: 0,
-            looking_count: 0,
-            stale_sessions_expired: 0,
-            learner_proposal_received_count: 0,
-            learner_commit_received_count: 0,
-            revalidate_count: 0,
-            digest_mismatches_count: 0,
-            unrecoverable_error_count: 0,
-            proposal_sizes: Sizes::default(),
-            prep_processor_queue_size: Summary::plain(),
-            prep_process_time: Summary::time(),
-            quorum_ack_latency: Summary::time_in_detail(),
-            ack_latency: Keyed::new(Summary::time_in_detail()),
-            proposal_latency: Summary::time_in_detail(),
-            proposal_ack_creation_latency: Summary::time_in_detail(),
-            commit_propagation_latency: Summary::time_in_detail(),
-            propagation_latency: Summary::time_in_detail(),
-            election_time: Summary::time(),
-            follower_sync_time: Summary::time(),
-            observer_sync_time: Summary::time(),
-            inflight_snap_count: Summary::plain(),
-            inflight_diff_count: Summary::plain(),
-            unavailable_time: Summary::time(),
-            leader_unavailable_time: Summary::time(),
-            write_per_namespace: Keyed::new(Summary::plain()),
-            quota_refusals: QuotaRefusals::default(),
-        }
+group! {
+    /// The metrics of the owner thread: elections, proposals, commits.
+    OwnerMetrics {
+        /// Writes and requests for sessions that this server has received as the leader.
+        prep_processor_request_queued: u64 = 0,
+        /// Transactions that were committed while this server served clients.
+        request_commit_queued: u64 = 0,
+        /// Transactions that this server has proposed as the leader.
+        proposal_count: u64 = 0,
+        /// Transactions that this server has committed as the leader.
+        commit_count: u64 = 0,
+        /// Followers and observers that this server has synchronised with a snapshot.
+        snap_count: u64 = 0,
+        /// Followers and observers that this server has synchronised without a snapshot.
+        diff_count: u64 = 0,
+        /// Elections that this server has entered.
+        looking_count: u64 = 0,
+        /// Sessions that this server has expired as the leader.
+        stale_sessions_expired: u64 = 0,
+        /// Proposals received from a leader.
+        learner_proposal_received_count: u64 = 0,
+        /// Commits received from a leader.
+        learner_commit_received_count: u64 = 0,
+        /// Resumed sessions that this server has asked a leader to confirm.
+        revalidate_count: u64 = 0,
+        /// How often the digest of this server's data differed from the leader's.
+        digest_mismatches_count: u64 = 0,
+        /// Errors other than a different digest after which the server stops.
+        unrecoverable_error_count: u64 = 0,
+        /// The inputs that wait for the protocol's thread when it takes the next ones.
+        prep_processor_queue_size: Summary = Summary::plain(),
+        /// Milliseconds that the leader takes to turn a write into a proposal.
+        prep_process_time: Summary = Summary::time(),
+        /// Milliseconds from a proposal until a quorum has acknowledged it, on the leader.
+        quorum_ack_latency: Summary = Summary::time_in_detail(),
+        /// Milliseconds from a proposal until a server has acknowledged it, on the leader. The key is that server's id.
+        ack_latency: Keyed = Keyed::new(Summary::time_in_detail()),
+        /// Milliseconds from the leader's proposal until it arrives here. Depends on the clocks of both servers.
+        proposal_latency: Summary = Summary::time_in_detail(),
+        /// Milliseconds from the leader's proposal until it is acknowledged here. Depends on the clocks of both servers.
+        proposal_ack_creation_latency: Summary = Summary::time_in_detail(),
+        /// Milliseconds from the leader's proposal until its commit arrives here. Depends on the clocks of both servers.
+        commit_propagation_latency: Summary = Summary::time_in_detail(),
+        /// Milliseconds from the leader's proposal until it is applied here. Depends on the clocks of both servers.
+        propagation_latency: Summary = Summary::time_in_detail(),
+        /// Milliseconds that an election takes.
+        election_time: Summary = Summary::time(),
+        /// Milliseconds from the end of an election until this follower is synchronised.
+        follower_sync_time: Summary = Summary::time(),
+        /// Milliseconds from the end of an election until this observer is synchronised.
+        observer_sync_time: Summary = Summary::time(),
+        /// Servers that the leader is synchronising with a snapshot when it begins with one.
+        inflight_snap_count: Summary = Summary::plain(),
+        /// Servers that the leader is synchronising without a snapshot when it begins with one.
+        inflight_diff_count: Summary = Summary::plain(),
+        /// Milliseconds of a period in which this server served no clients.
+        unavailable_time: Summary = Summary::time(),
+        /// Milliseconds from the start of an election until this server is established as the leader.
+        leader_unavailable_time: Summary = Summary::time(),
+        /// Bytes of a write. The key is the first name in its path.
+        write_per_namespace: Keyed = Keyed::new(Summary::plain()),
+        /// Writes that the leader has refused because of a hard quota. The key is the first name in the quota's path.
+        quota_exceeded_error_per_namespace: QuotaRefusals = QuotaRefusals::default(),
+    }
+    others {
+        /// Leader: the connections of observers.
+        observers: Observers,
+        /// Leader: sizes of proposals.
+        proposal_sizes: Sizes,
     }
 }
 
@@ -323,125 +333,59 @@ impl OwnerMetrics {
     pub(super) fn reset(&mut self) {
         *self = OwnerMetrics { observers: std::mem::take(&mut self.observers), ..OwnerMetrics::default() };
     }
+}
 
-    pub(super) fn write_to(&self, out: &mut Report) {
-        write_fields!(out, self;
-            counter: proposal_count, commit_count, snap_count, diff_count, looking_count, stale_sessions_expired,
-                learner_proposal_received_count, learner_commit_received_count, revalidate_count,
-                digest_mismatches_count, unrecoverable_error_count, prep_processor_request_queued,
-                request_commit_queued;
-            summary: prep_processor_queue_size, prep_process_time, quorum_ack_latency, proposal_latency,
-                proposal_ack_creation_latency, commit_propagation_latency, propagation_latency, election_time,
-                follower_sync_time, observer_sync_time, inflight_snap_count, inflight_diff_count, unavailable_time,
-                leader_unavailable_time;
-            keyed: ack_latency, write_per_namespace;
-        );
-        self.quota_refusals.write_to(out);
+group! {
+    /// The metrics of applying transactions.
+    ApplyMetrics {
+        /// Milliseconds to apply a transaction to the data tree.
+        commit_process_time: Summary = Summary::time(),
+        /// Watches that the creation of a znode fires.
+        node_created_watch_count: Summary = Summary::plain(),
+        /// Watches that the deletion of a znode fires.
+        node_deleted_watch_count: Summary = Summary::plain(),
+        /// Watches that a change of a znode's data fires.
+        node_changed_watch_count: Summary = Summary::plain(),
+        /// Watches that a change of a znode's children fires.
+        node_children_watch_count: Summary = Summary::plain(),
     }
 }
 
-/// The metrics of applying transactions.
-#[derive(Clone, Debug)]
-pub struct ApplyMetrics {
-    /// The time to lock the tree and apply one transaction.
-    pub commit_process_time: Summary,
-    /// Watches fired by a creation.
-    pub node_created_watch_count: Summary,
-    /// Watches fired by a deletion.
-    pub node_deleted_watch_count: Summary,
-    /// Watches fired by a change of data.
-    pub node_changed_watch_count: Summary,
-    /// Watches fired by a change of children.
-    pub node_children_watch_count: Summary,
-}
-
-impl Default for ApplyMetrics {
-    fn default() -> ApplyMetrics {
-        ApplyMetrics {
-            commit_process_time: Summary::time(),
-            node_created_watch_count: Summary::plain(),
-            node_deleted_watch_count: Summary::plain(),
-            node_changed_watch_count: Summary::plain(),
-            node_children_watch_count: Summary::plain(),
-        }
+group! {
+    /// The metrics of the disk.
+    DiskMetrics {
+        /// Writes that were handed to the storage thread.
+        sync_processor_request_queued: u64 = 0,
+        /// The writes that wait for the storage thread when it takes the next one.
+        sync_processor_queue_size: Summary = Summary::plain(),
+        /// The writes that share one sync of the log.
+        sync_processor_batch_size: Summary = Summary::plain(),
+        /// Milliseconds that a write waits for the storage thread.
+        sync_processor_queue_time_ms: Summary = Summary::time_in_detail(),
+        /// Milliseconds to write a batch to the log and sync it.
+        sync_processor_queue_flush_time_ms: Summary = Summary::time_in_detail(),
+        /// Milliseconds from handing a write to the storage thread until it is on disk.
+        sync_processor_queue_and_flush_time_ms: Summary = Summary::time_in_detail(),
+        /// Milliseconds that the disk takes for one sync of the log.
+        fsynctime: Summary = Summary::time(),
+        /// Milliseconds to make a snapshot.
+        snapshottime: Summary = Summary::time(),
+        /// Milliseconds to restore a backup.
+        restore_time: Summary = Summary::time(),
+        /// Milliseconds from when the storage thread takes a write until it is on disk.
+        sync_process_time: Summary = Summary::time(),
+        /// Milliseconds to load all data at the start.
+        dbinittime: Summary = Summary::time(),
+        /// Milliseconds to load the snapshot at the start.
+        startup_snap_load_time: Summary = Summary::time(),
+        /// Transactions that were read from the log at the start.
+        startup_txns_loaded: Summary = Summary::plain(),
+        /// Milliseconds to read the log at the start.
+        startup_txns_load_time: Summary = Summary::time(),
     }
-}
-
-impl ApplyMetrics {
-    pub(super) fn write_to(&self, out: &mut Report) {
-        write_fields!(out, self;
-            summary: commit_process_time, node_created_watch_count, node_deleted_watch_count, node_changed_watch_count,
-                node_children_watch_count;
-        );
-    }
-}
-
-/// The metrics of the disk.
-#[derive(Clone, Debug)]
-pub struct DiskMetrics {
-    /// Syncs of the log that took longer than `fsync.warningthresholdms`.
-    pub slow_syncs: u64,
-    /// Storage effects given to the storage thread.
-    pub sync_processor_request_queued: u64,
-    /// The queue length when the storage thread takes a task.
-    pub sync_processor_queue_size: Summary,
-    /// Effects per sync.
-    pub sync_processor_batch_size: Summary,
-    /// How long effects were queued.
-    pub sync_processor_queue_time_ms: Summary,
-    /// The time to write and sync a batch.
-    pub sync_processor_queue_flush_time_ms: Summary,
-    /// From queuing effects until they are durable.
-    pub sync_processor_queue_and_flush_time_ms: Summary,
-    /// The `fdatasync` of the log alone.
-    pub fsynctime: Summary,
-    /// The time to make a snapshot.
-    pub snapshottime: Summary,
-    /// The time to restore a backup.
-    pub restore_time: Summary,
-    /// The time from taking effects out of the queue until they are durable.
-    pub sync_process_time: Summary,
-    /// The time to load all data at the start.
-    pub dbinittime: Summary,
-    /// The time to load the snapshot at the start.
-    pub startup_snap_load_time: Summary,
-    /// Transactions read from the log at the start.
-    pub startup_txns_loaded: Summary,
-    /// The time to read them.
-    pub startup_txns_load_time: Summary,
-}
-
-impl Default for DiskMetrics {
-    fn default() -> DiskMetrics {
-        DiskMetrics {
-            slow_syncs: 0,
-            sync_processor_request_queued: 0,
-            sync_processor_queue_size: Summary::plain(),
-            sync_processor_batch_size: Summary::plain(),
-            sync_processor_queue_time_ms: Summary::time_in_detail(),
-            sync_processor_queue_flush_time_ms: Summary::time_in_detail(),
-            sync_processor_queue_and_flush_time_ms: Summary::time_in_detail(),
-            fsynctime: Summary::time(),
-            snapshottime: Summary::time(),
-            restore_time: Summary::time(),
-            sync_process_time: Summary::time(),
-            dbinittime: Summary::time(),
-            startup_snap_load_time: Summary::time(),
-            startup_txns_loaded: Summary::plain(),
-            startup_txns_load_time: Summary::time(),
-        }
-    }
-}
-
-impl DiskMetrics {
-    pub(super) fn write_to(&self, out: &mut Report) {
-        write_fields!(out, self;
-            counter: sync_processor_request_queued;
-            summary: sync_processor_queue_size, sync_processor_batch_size, sync_processor_queue_time_ms,
-                sync_processor_queue_flush_time_ms, sync_processor_queue_and_flush_time_ms, fsynctime, snapshottime,
-                dbinittime, startup_snap_load_time, startup_txns_loaded, startup_txns_load_time, restore_time,
-                sync_process_time;
-        );
+    others {
+        /// Syncs of the log that took longer than `fsync.warningthresholdms`.
+        slow_syncs: u64,
     }
 }
 
@@ -463,7 +407,7 @@ mod tests {
 
     #[test]
     fn every_operation_has_its_own_counter() {
-        let mut counts = OpCounts([0; OpCounts::CODES]);
+        let mut counts = OpCounts::default();
         let all: Vec<_> = (-20..200).filter_map(OpCode::from_code).collect();
         assert!(all.len() > 25);
         all.iter().for_each(|op| counts.add(*op));

@@ -22,14 +22,14 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 macro_rules! counters {
-    ($($(#[$doc:meta])* $name:ident,)*) => {
-        /// Counters of rare events, which need no group.
+    ($($(#[doc = $help:literal])+ $name:ident,)*) => {
+        /// Counters of rare events, which need no group. The comment of each is its `# HELP`.
         #[derive(Debug, Default)]
-        pub struct Counters { $($(#[$doc])* pub $name: AtomicU64,)* }
+        pub struct Counters { $($(#[doc = $help])+ pub $name: AtomicU64,)* }
 
         impl Counters {
             fn write_to(&self, out: &mut Report) {
-                $(out.counter(stringify!($name), self.$name.load(Relaxed));)*
+                $(out.counter(stringify!($name), self.$name.load(Relaxed), concat!($($help),+).trim_start());)*
             }
 
             fn reset(&self) {
@@ -40,37 +40,37 @@ macro_rules! counters {
 }
 
 counters! {
-    /// Connections refused because there were too many.
+    /// Connections that were refused because of a limit for connections. The log names the limit.
     connection_rejected,
-    /// Connections closed because large requests took too much memory.
+    /// Connections that were closed because of `largeRequestMaxBytes`.
     large_requests_rejected,
     /// Connections that ended without closing their session.
     connection_drop_count,
-    /// Handshakes requested.
+    /// Requests to create or resume a session.
     connection_request_count,
-    /// Handshakes that resumed a session.
+    /// Requests to resume a session.
     connection_revalidate_count,
-    /// Connections closed because they did not request a session in time.
+    /// Connections that were closed because they asked for no session in time.
     sessionless_connections_expired,
-    /// Connections refused because of too many concurrent TLS handshakes.
+    /// Connections that were refused because too many TLS handshakes were in progress.
     tls_handshake_exceeded,
-    /// How often a throttled connection checked again without success.
+    /// How often a connection had to wait longer because of `request_throttle_max_requests`.
     request_throttle_wait_count,
-    /// Requests that were not processed before their connections ended.
+    /// Throttled requests whose connections ended before they were processed.
     stale_requests_dropped,
     /// Responses for connections that had ended.
     stale_replies,
     /// Always 0. Kept for dashboards that use it.
     inline_syncs,
-    /// Connections closed because the server was not serving clients.
+    /// New connections that were closed because the server was not serving clients.
     cnxn_closed_without_zk_server_running,
-    /// Failed calls of AdminServer's `snapshot`.
+    /// Calls of the AdminServer's `snapshot` that failed.
     snapshot_error_count,
-    /// Calls of `snapshot` that came too early.
+    /// Calls of the AdminServer's `snapshot` that came too soon after the last one.
     snapshot_rate_limited_count,
-    /// Failed calls of AdminServer's `restore`.
+    /// Calls of the AdminServer's `restore` that failed.
     restore_error_count,
-    /// Calls of `restore` that came too early.
+    /// Calls of the AdminServer's `restore` that came too soon after the last one.
     restore_rate_limited_count,
 }
 
@@ -151,16 +151,19 @@ impl Metrics {
         let mut out = Report::default();
         let clients = self.all_clients();
         let latency = clients.latency();
-        out.gauge("avg_latency", latency.average);
-        out.gauge("min_latency", latency.min);
-        out.gauge("max_latency", latency.max);
-        out.gauge("outstanding_requests", self.outstanding());
-        out.gauge("uptime", i64::try_from(self.uptime().as_millis()).unwrap_or(i64::MAX));
+        let uptime = i64::try_from(self.uptime().as_millis()).unwrap_or(i64::MAX);
+
+        out.gauge("avg_latency", latency.average, "The average time to answer a request, in milliseconds.");
+        out.gauge("min_latency", latency.min, "The shortest time to answer a request, in milliseconds.");
+        out.gauge("max_latency", latency.max, "The longest time to answer a request, in milliseconds.");
+        out.gauge("outstanding_requests", self.outstanding(), "Requests that are not answered yet.");
+        out.gauge("uptime", uptime, "Milliseconds since the start of the server.");
+
         clients.write_to(&mut out);
         self.counters.write_to(&mut out);
-        self.owner.lock().write_to(&mut out);
-        self.applied.lock().write_to(&mut out);
-        self.disk.lock().write_to(&mut out);
+        self.owner.lock().write_fields(&mut out);
+        self.applied.lock().write_fields(&mut out);
+        self.disk.lock().write_fields(&mut out);
         out
     }
 

@@ -6,11 +6,12 @@ use crate::platform::usage;
 /// Adds the values that the system provides.
 pub fn write_to(out: &mut Report) {
     if let Ok(used) = usage::own_cpu_time() {
-        out.real_counter("process_cpu_seconds_total", Number::rounded(used.as_secs_f64()));
+        let seconds = Number::rounded(used.as_secs_f64());
+        out.real_counter("process_cpu_seconds_total", seconds, "CPU time of the server, with that of `busyPoll`.");
     }
     if let Ok(memory) = usage::own_memory() {
-        out.gauge("process_resident_memory_bytes", memory.resident);
-        out.gauge("process_virtual_memory_bytes", memory.mapped);
+        out.gauge("process_resident_memory_bytes", memory.resident, "The physical memory that the server uses.");
+        out.gauge("process_virtual_memory_bytes", memory.mapped, "The address space that the server has mapped.");
     }
 }
 

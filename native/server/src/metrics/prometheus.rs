@@ -1,6 +1,6 @@
 //! The Prometheus text format (version 0.0.4), with the names and labels of Apache's provider.
 
-use super::report::{Report, Value};
+use super::report::{Metric, Report, Value};
 use super::summary::{Detail, Summary};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -8,25 +8,27 @@ use std::fmt::Write as _;
 /// The content type of the response.
 pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
 
-/// The whole page: the metrics sorted by name, each with its type.
+/// The whole page: the metrics sorted by name, each with its explanation and its type.
 pub fn page(report: &Report) -> String {
-    let mut by_name: BTreeMap<String, Vec<&Value>> = BTreeMap::new();
-    for (name, value) in report.iter() {
-        by_name.entry(clean(name)).or_default().push(value);
+    let mut by_name: BTreeMap<String, (&Metric, Vec<&Value>)> = BTreeMap::new();
+    for metric in report.iter() {
+        let mut add = |name| by_name.entry(name).or_insert((metric, Vec::new())).1.push(&metric.value);
+        add(clean(&metric.name));
         // Since ZooKeeper 3.10, the names of counters have this suffix.
-        if matches!(value, Value::Counter(_) | Value::KeyedCounter(..)) && !name.ends_with("_total") {
-            by_name.entry(clean(name) + "_total").or_default().push(value);
+        if matches!(metric.value, Value::Counter(_) | Value::KeyedCounter(..)) && !metric.name.ends_with("_total") {
+            add(clean(&metric.name) + "_total");
         }
     }
+
     let mut out = String::new();
-    for (name, values) in by_name {
-        let kind = match values.first() {
-            Some(Value::Gauge(_) | Value::KeyedGauge(..)) => "gauge",
-            Some(Value::Counter(_) | Value::KeyedCounter(..)) => "counter",
-            Some(Value::Summary(_) | Value::Keyed(..)) | None => "summary",
+    for (name, (first, values)) in by_name {
+        let kind = match first.value {
+            Value::Gauge(_) | Value::KeyedGauge(..) => "gauge",
+            Value::Counter(_) | Value::KeyedCounter(..) => "counter",
+            Value::Summary(_) | Value::Keyed(..) => "summary",
         };
         // Writing to a String can't fail, here and below.
-        let _ = writeln!(out, "# HELP {name} {name}\n# TYPE {name} {kind}");
+        let _ = writeln!(out, "# HELP {name} {}\n# TYPE {name} {kind}", first.help);
         for value in values {
             match value {
                 Value::Gauge(number) | Value::Counter(number) => {
@@ -85,38 +87,38 @@ mod tests {
         let mut keyed = Keyed::new(Summary::plain());
         keyed.add("a\"b", 2);
         keyed.add("c", 4);
-        report.keyed("write_per_namespace", &keyed);
-        report.summary("readlatency", &time);
-        report.summary("fsynctime", &Summary::time());
-        report.gauge("avg_latency", super::super::report::Number::rounded(0.5));
-        report.counter("proposal_count", 12);
-        report.keyed_gauge("quota_bytes_usage_per_namespace", "q", 8_i64);
+        report.keyed("write_per_namespace", &keyed, "Bytes written.");
+        report.summary("readlatency", &time, "Time of reads.");
+        report.summary("fsynctime", &Summary::time(), "Time of syncs.");
+        report.gauge("avg_latency", super::super::report::Number::rounded(0.5), "Average time.");
+        report.counter("proposal_count", 12, "Proposals.");
+        report.keyed_gauge("quota_bytes_usage_per_namespace", "q", 8_i64, "Bytes used.");
         let expected = "\
-# HELP avg_latency avg_latency
+# HELP avg_latency Average time.
 # TYPE avg_latency gauge
 avg_latency 0.5
-# HELP fsynctime fsynctime
+# HELP fsynctime Time of syncs.
 # TYPE fsynctime summary
 fsynctime{quantile=\"0.5\"} NaN
 fsynctime_count 0.0
 fsynctime_sum 0.0
-# HELP proposal_count proposal_count
+# HELP proposal_count Proposals.
 # TYPE proposal_count counter
 proposal_count 12.0
-# HELP proposal_count_total proposal_count_total
+# HELP proposal_count_total Proposals.
 # TYPE proposal_count_total counter
 proposal_count_total 12.0
-# HELP quota_bytes_usage_per_namespace quota_bytes_usage_per_namespace
+# HELP quota_bytes_usage_per_namespace Bytes used.
 # TYPE quota_bytes_usage_per_namespace gauge
 quota_bytes_usage_per_namespace{key=\"q\"} 8.0
-# HELP readlatency readlatency
+# HELP readlatency Time of reads.
 # TYPE readlatency summary
 readlatency{quantile=\"0.5\"} 1.5
 readlatency{quantile=\"0.95\"} 1.5
 readlatency{quantile=\"0.99\"} 1.5
 readlatency_count 1.0
 readlatency_sum 1.5
-# HELP write_per_namespace write_per_namespace
+# HELP write_per_namespace Bytes written.
 # TYPE write_per_namespace summary
 write_per_namespace{key=\"a\\\"b\",quantile=\"0.5\"} 2.0
 write_per_namespace_count{key=\"a\\\"b\"} 1.0

@@ -9,26 +9,40 @@ use zebu_protocol::tree::Tree;
 /// Apache's number for a limit that is not set. It is part of the sums there too.
 const NO_LIMIT: i64 = -1;
 
-/// Adds the sums of the limits and of the usage in each namespace. A hard limit hides a soft one.
+/// The names of the metrics, with their explanations.
+const COUNT_LIMIT: (&str, &str) = (
+    "quota_count_limit_per_namespace",
+    "The sum of the quotas for znodes, by the first name in their path. A hard quota hides a soft one; none counts as -1.",
+);
+const BYTES_LIMIT: (&str, &str) = (
+    "quota_bytes_limit_per_namespace",
+    "The sum of the quotas for bytes, by the first name in their path. A hard quota hides a soft one; none counts as -1.",
+);
+const COUNT_USAGE: (&str, &str) =
+    ("quota_count_usage_per_namespace", "The znodes that count for quotas, by the first name in their path.");
+const BYTES_USAGE: (&str, &str) =
+    ("quota_bytes_usage_per_namespace", "The bytes that count for quotas, by the first name in their path.");
+
+/// Adds the sums of the limits and of the usage in each namespace.
 pub fn write_to(tree: &Tree, out: &mut Report) {
     let mut sums = BTreeMap::<_, i64>::new();
     for (path, quota) in tree.quotas() {
         let Some(key) = namespace(path) else { continue };
-        let mut add = |name, value| {
-            let sum = sums.entry((name, key)).or_default();
+        let mut add = |metric, value| {
+            let sum = sums.entry((metric, key)).or_default();
             *sum = sum.saturating_add(value);
         };
 
         let limits = &quota.limits;
-        add("quota_count_limit_per_namespace", limits.count_hard.or(limits.count).unwrap_or(NO_LIMIT));
-        add("quota_bytes_limit_per_namespace", limits.bytes_hard.or(limits.bytes).unwrap_or(NO_LIMIT));
+        add(COUNT_LIMIT, limits.count_hard.or(limits.count).unwrap_or(NO_LIMIT));
+        add(BYTES_LIMIT, limits.bytes_hard.or(limits.bytes).unwrap_or(NO_LIMIT));
         if let Some(used) = quota.used {
-            add("quota_count_usage_per_namespace", used.count);
-            add("quota_bytes_usage_per_namespace", used.bytes);
+            add(COUNT_USAGE, used.count);
+            add(BYTES_USAGE, used.bytes);
         }
     }
 
-    sums.into_iter().for_each(|((name, key), sum)| out.keyed_gauge(name, key, sum));
+    sums.into_iter().for_each(|(((name, help), key), sum)| out.keyed_gauge(name, key, sum, help));
 }
 
 /// Refused writes. The number of namespaces is limited; further ones are ignored.
@@ -44,9 +58,8 @@ impl QuotaRefusals {
         }
     }
 
-    pub(super) fn write_to(&self, out: &mut Report) {
-        for (key, count) in &self.0 {
-            out.keyed_counter("quota_exceeded_error_per_namespace", key, *count);
-        }
+    /// The number of refused writes in each namespace.
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&str, u64)> {
+        self.0.iter().map(|(key, count)| (&**key, *count))
     }
 }

@@ -87,59 +87,74 @@ pub enum Value {
     KeyedCounter(String, Number),
 }
 
-/// Metrics with Apache's names (without the `zk_` of `mntr`), in no particular order.
+/// One value with its name and its explanation.
+#[derive(Clone, Debug)]
+pub struct Metric {
+    /// Apache's name if it has this metric, without the `zk_` of `mntr`.
+    pub name: Cow<'static, str>,
+    /// Its value.
+    pub value: Value,
+    /// What it measures and in which unit, as a sentence. It is the only documentation of the metric.
+    pub help: Cow<'static, str>,
+}
+
+/// Metrics in no particular order.
 #[derive(Clone, Debug, Default)]
 pub struct Report {
-    metrics: Vec<(Cow<'static, str>, Value)>,
+    metrics: Vec<Metric>,
 }
 
 impl Report {
     /// Adds a gauge.
-    pub fn gauge(&mut self, name: &'static str, value: impl Into<Number>) {
-        self.metrics.push((name.into(), Value::Gauge(value.into())));
+    pub fn gauge(&mut self, name: &'static str, value: impl Into<Number>, help: &'static str) {
+        self.add(name, Value::Gauge(value.into()), help);
     }
 
     /// Adds a counter.
-    pub fn counter(&mut self, name: impl Into<Cow<'static, str>>, value: u64) {
-        self.metrics.push((name.into(), Value::Counter(value.into())));
+    pub fn counter(&mut self, name: impl Into<Cow<'static, str>>, value: u64, help: impl Into<Cow<'static, str>>) {
+        self.metrics.push(Metric { name: name.into(), value: Value::Counter(value.into()), help: help.into() });
     }
 
     /// Adds a counter that need not be an integer.
-    pub fn real_counter(&mut self, name: &'static str, value: Number) {
-        self.metrics.push((name.into(), Value::Counter(value)));
+    pub fn real_counter(&mut self, name: &'static str, value: Number, help: &'static str) {
+        self.add(name, Value::Counter(value), help);
     }
 
     /// Adds a distribution.
-    pub fn summary(&mut self, name: &'static str, summary: &Summary) {
-        self.metrics.push((name.into(), Value::Summary(Box::new(summary.clone()))));
+    pub fn summary(&mut self, name: &'static str, summary: &Summary, help: &'static str) {
+        self.add(name, Value::Summary(Box::new(summary.clone())), help);
     }
 
     /// Adds distributions with keys.
-    pub fn keyed(&mut self, name: &'static str, set: &super::summary::Keyed) {
+    pub fn keyed(&mut self, name: &'static str, set: &super::summary::Keyed, help: &'static str) {
         for (key, summary) in set.iter() {
-            self.metrics.push((name.into(), Value::Keyed(key.into(), Box::new(summary.clone()))));
+            self.add(name, Value::Keyed(key.into(), Box::new(summary.clone())), help);
         }
     }
 
     /// Adds a gauge with a key.
-    pub fn keyed_gauge(&mut self, name: &'static str, key: &str, value: impl Into<Number>) {
-        self.metrics.push((name.into(), Value::KeyedGauge(key.into(), value.into())));
+    pub fn keyed_gauge(&mut self, name: &'static str, key: &str, value: impl Into<Number>, help: &'static str) {
+        self.add(name, Value::KeyedGauge(key.into(), value.into()), help);
     }
 
     /// Adds a counter with a key.
-    pub fn keyed_counter(&mut self, name: &'static str, key: &str, value: u64) {
-        self.metrics.push((name.into(), Value::KeyedCounter(key.into(), value.into())));
+    pub fn keyed_counter(&mut self, name: &'static str, key: &str, value: u64, help: &'static str) {
+        self.add(name, Value::KeyedCounter(key.into(), value.into()), help);
+    }
+
+    fn add(&mut self, name: &'static str, value: Value, help: &'static str) {
+        self.metrics.push(Metric { name: name.into(), value, help: help.into() });
     }
 
     /// All metrics.
-    pub fn iter(&self) -> impl Iterator<Item = (&str, &Value)> {
-        self.metrics.iter().map(|(name, value)| (&**name, value))
+    pub fn iter(&self) -> impl Iterator<Item = &Metric> {
+        self.metrics.iter()
     }
 
     /// The numbers that `mntr` and `monitor` show. A distribution becomes several numbers, as in Apache's server.
     pub fn numbers(&self) -> Vec<(String, Number)> {
         let mut out = Vec::with_capacity(self.metrics.len() * 3);
-        for (name, value) in &self.metrics {
+        for Metric { name, value, .. } in &self.metrics {
             match value {
                 Value::Gauge(number) | Value::Counter(number) => out.push((name.to_string(), *number)),
                 Value::Summary(summary) => expand(name, summary, &mut out),
@@ -197,12 +212,12 @@ mod tests {
         let mut keyed = Keyed::new(Summary::plain());
         keyed.add("a", 7);
         let mut report = Report::default();
-        report.gauge("watch_count", 3_usize);
-        report.counter("proposal_count", 9);
-        report.summary("fsynctime", &basic);
-        report.summary("readlatency", &advanced);
-        report.keyed("read_per_namespace", &keyed);
-        report.keyed_gauge("quota_count_limit_per_namespace", "q", 3_i64);
+        report.gauge("watch_count", 3_usize, "");
+        report.counter("proposal_count", 9, "");
+        report.summary("fsynctime", &basic, "");
+        report.summary("readlatency", &advanced, "");
+        report.keyed("read_per_namespace", &keyed, "");
+        report.keyed_gauge("quota_count_limit_per_namespace", "q", 3_i64, "");
         let shown: Vec<_> = report.numbers().into_iter().map(|(name, n)| format!("{name}={n}")).collect();
         let expected = "watch_count=3 proposal_count=9 avg_fsynctime=1.75 min_fsynctime=1 max_fsynctime=2 cnt_fsynctime=2 \
              sum_fsynctime=3 avg_readlatency=1.75 min_readlatency=1 max_readlatency=2 cnt_readlatency=2 sum_readlatency=3 \

@@ -267,7 +267,9 @@ impl Owner<'_> {
     /// Executes the effects. Those for the disk come last, so that the other servers' disks start first.
     fn carry_out(&mut self) {
         let metrics = &self.outputs.context.metrics;
-        self.server.take_quota_refusals(|path, count| metrics.owner.lock().quota_refusals.add(path, count));
+        self.server.take_quota_refusals(|path, count| {
+            metrics.owner.lock().quota_exceeded_error_per_namespace.add(path, count)
+        });
 
         let Owner { fx, outputs, latency, .. } = self;
         let mut records = Records::new();

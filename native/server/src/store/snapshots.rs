@@ -105,9 +105,11 @@ impl LastSnapshot {
 
     /// Adds the metrics.
     pub fn write_to(&self, out: &mut Report) {
-        out.gauge("snapshot_pending", usize::from(self.is_pending.load(Relaxed)));
+        let is_pending = usize::from(self.is_pending.load(Relaxed));
+        out.gauge("snapshot_pending", is_pending, "1 while the next snapshot is due or is being written, otherwise 0.");
         if let (_, written @ 1..) = self.get() {
-            out.gauge("last_snapshot_age_seconds", (crate::support::clock::wall_millis() / 1000 - written).max(0));
+            let age = (crate::support::clock::wall_millis() / 1000 - written).max(0);
+            out.gauge("last_snapshot_age_seconds", age, "The age of the newest snapshot file.");
         }
     }
 }

@@ -34,9 +34,19 @@ pub(super) async fn write_to(context: &Arc<ServerContext>, out: &mut Report) {
     for (key, measured) in disks {
         match measured {
             Ok(Space { free, total, replaced }) => {
-                out.keyed_gauge("replaced_data_bytes", key, replaced);
-                out.keyed_gauge("disk_free_bytes", key, free);
-                out.keyed_gauge("disk_total_bytes", key, total);
+                out.keyed_gauge(
+                    "replaced_data_bytes",
+                    key,
+                    replaced,
+                    "The size of the files that only replaced data keeps, in `datadir` or `logdir`.",
+                );
+                out.keyed_gauge(
+                    "disk_free_bytes",
+                    key,
+                    free,
+                    "The space that the server can still use on the disk of `datadir` or `logdir`.",
+                );
+                out.keyed_gauge("disk_total_bytes", key, total, "The size of the disk of `datadir` or `logdir`.");
             }
             Err(e) => debug!("can't measure the free space of {key}: {e}"),
         }

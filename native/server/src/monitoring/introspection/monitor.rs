@@ -10,6 +10,7 @@ use crate::tls::PortTls;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use zebu_protocol::effect::Serving;
+use zebu_protocol::processor::ReadState;
 use zebu_protocol::server::ReadStore as _;
 use zebu_protocol::status::Status;
 use zebu_protocol::tree::{Counter, Tree};
@@ -22,60 +23,26 @@ struct Now {
     pending_syncs: usize,
 }
 
-fn report_expiries(tls: &PortTls, out: &mut Report) {
-    for (port, expiry) in tls.expiries() {
-        out.keyed_gauge("zebu_certificate_expiry_timestamp_seconds", port, expiry.certificate.as_second());
-        if let Some(expiry) = expiry.revocation_list {
-            out.keyed_gauge("zebu_revocation_list_expiry_timestamp_seconds", port, expiry.as_second());
-        }
-    }
-}
-
 impl ServerContext {
     /// All measured values and all values that are looked up now. Some exist only while clients are served.
     pub async fn report(self: &Arc<Self>) -> Report {
         let mut out = self.metrics.report();
-        let ((open, most), (local, remote)) =
-            QUICK.run(self, |context| (file_descriptors(), context.connections_by_place())).await;
-        open.into_iter().for_each(|open| out.gauge("open_file_descriptor_count", open));
-        most.into_iter().for_each(|most| out.gauge("max_file_descriptor_count", most));
-        open.into_iter().for_each(|open| out.gauge("process_open_fds", open));
-        most.into_iter().for_each(|most| out.gauge("process_max_fds", most));
-        out.gauge("process_start_time_seconds", self.metrics.start_time);
-        process::write_to(&mut out);
-        self.last_snapshot.write_to(&mut out);
-        out.gauge("num_alive_connections", self.conns.len());
-        // Kept for dashboards that use it.
-        out.gauge("inline_connections", 0_usize);
-        out.gauge("unsynced_bytes", self.disk.bytes());
-        out.gauge("non_mtls_local_conn_count", local);
-        out.gauge("non_mtls_remote_conn_count", remote);
-        out.gauge("outstanding_tls_handshake", self.limits.handshakes());
+        self.report_process(&mut out).await;
+        self.report_connections(&mut out).await;
+        self.report_data(&mut out).await;
         report_expiries(&self.tls, &mut out);
-        out.gauge("connection_drop_probability", Number::Real(self.limits.drop_probability()));
-        let ttl = self.tree.read(|s| s.tree.ttl_counts());
-        out.counter("ttl_node_created_count", ttl.created);
-        out.counter("ttl_node_deleted_count", ttl.deleted);
-        disk_space::write_to(self, &mut out).await;
         // Also without a leader: it tells the alert rules that there should be one.
         if !self.cfg.standalone {
-            out.gauge("quorum_size", self.voters());
+            out.gauge("quorum_size", self.voters(), "The number of voters in the ensemble.");
         }
 
         let Some(serving) = self.serving() else { return out };
-        self.tree.read(|s| {
-            out.gauge("znode_count", s.tree.len() + 1);
-            out.gauge("watch_count", s.watches.len());
-            out.gauge("ephemerals_count", s.tree.ephemerals().values().map(BTreeSet::len).sum::<usize>());
-            out.gauge("approximate_data_size", s.tree.approximate_size());
-            out.gauge("global_sessions", s.tree.sessions().len());
-            report_counters(&s.tree, &mut out);
-            quotas::write_to(&s.tree, &mut out);
-        });
-        let local = self.inspect(|server| server.service().local_sessions().len()).await;
-        local.into_iter().for_each(|local| out.gauge("local_sessions", local));
+        self.tree.read(|state| report_tree(state, &mut out));
+        if let Some(local) = self.inspect(|server| server.service().local_sessions().len()).await {
+            out.gauge("local_sessions", local, "Sessions that only this server knows.");
+        }
         if serving.role == ServerState::Observing {
-            out.gauge("observer_master_id", serving.leader.0);
+            out.gauge("observer_master_id", serving.leader.0, "The id of the leader that this observer follows.");
         }
         if self.leads(&serving) {
             self.report_of_leader(&mut out).await;
@@ -83,25 +50,66 @@ impl ServerContext {
         out
     }
 
+    async fn report_process(self: &Arc<Self>, out: &mut Report) {
+        let (open, most) = QUICK.run(self, |_| file_descriptors()).await;
+        if let Some(open) = open {
+            for name in ["open_file_descriptor_count", "process_open_fds"] {
+                out.gauge(name, open, "The files and sockets that the server has open.");
+            }
+        }
+        if let Some(most) = most {
+            for name in ["max_file_descriptor_count", "process_max_fds"] {
+                out.gauge(name, most, "The limit for open files and sockets.");
+            }
+        }
+
+        out.gauge("process_start_time_seconds", self.metrics.start_time, "When the server started, as Unix time.");
+        process::write_to(out);
+    }
+
+    async fn report_connections(self: &Arc<Self>, out: &mut Report) {
+        let (local, remote) = QUICK.run(self, ServerContext::connections_by_place).await;
+        out.gauge("num_alive_connections", self.conns.len(), "Open connections of clients.");
+        out.gauge("non_mtls_local_conn_count", local, "Connections from this machine without a client certificate.");
+        out.gauge("non_mtls_remote_conn_count", remote, "Connections from elsewhere without a client certificate.");
+        out.gauge("inline_connections", 0_usize, "Always 0. Kept for dashboards that use it.");
+
+        let dropped = Number::Real(self.limits.drop_probability());
+        out.gauge("connection_drop_probability", dropped, "The part of new sessions that the throttle refuses now.");
+        out.gauge("outstanding_tls_handshake", self.limits.handshakes(), "TLS handshakes of clients in progress.");
+    }
+
+    async fn report_data(self: &Arc<Self>, out: &mut Report) {
+        self.last_snapshot.write_to(out);
+        out.gauge("unsynced_bytes", self.disk.bytes(), "The memory of the transactions that wait for the disk.");
+        disk_space::write_to(self, out).await;
+
+        let ttl = self.tree.read(|s| s.tree.ttl_counts());
+        out.counter("ttl_node_created_count", ttl.created, "TTL znodes that were created.");
+        out.counter("ttl_node_deleted_count", ttl.deleted, "TTL znodes that have expired.");
+    }
+
     async fn report_of_leader(&self, out: &mut Report) {
         let now = self
             .inspect(|server| Now { status: server.status(), pending_syncs: server.service().pending_syncs() })
             .await;
         let Some(now) = now else { return };
+
         let (followers, observers) = self.synced(&now.status);
-        out.gauge("learners", followers.len() + observers.len());
-        out.gauge("synced_followers", followers.len());
-        out.gauge("synced_observers", observers.len());
-        // Zebu does not accept learners that are not in the configuration.
-        out.gauge("synced_non_voting_followers", 0_usize);
-        out.gauge("pending_syncs", now.pending_syncs);
+        out.gauge("learners", followers.len() + observers.len(), "Followers and observers of this leader.");
+        out.gauge("synced_followers", followers.len(), "Followers that are synchronised with this leader.");
+        out.gauge("synced_observers", observers.len(), "Observers that are synchronised with this leader.");
+        out.gauge("synced_non_voting_followers", 0_usize, "Always 0, since only members can follow a Zebu leader.");
+        out.gauge("pending_syncs", now.pending_syncs, "Requests of the operation `sync` that wait at this leader.");
         if let Some(since) = *self.metrics.leading.lock() {
-            out.gauge("leader_uptime", i64::try_from(since.elapsed().as_millis()).unwrap_or(i64::MAX));
+            let uptime = i64::try_from(since.elapsed().as_millis()).unwrap_or(i64::MAX);
+            out.gauge("leader_uptime", uptime, "Milliseconds since this server became the leader.");
         }
+
         let [last, min, max] = self.metrics.owner.lock().proposal_sizes.values();
-        out.gauge("last_proposal_size", last);
-        out.gauge("min_proposal_size", min);
-        out.gauge("max_proposal_size", max);
+        out.gauge("last_proposal_size", last, "Bytes of this leader's last proposal, or -1 if there was none.");
+        out.gauge("min_proposal_size", min, "Bytes of this leader's smallest proposal, or -1 if there was none.");
+        out.gauge("max_proposal_size", max, "Bytes of this leader's largest proposal, or -1 if there was none.");
     }
 
     /// The state of an ensemble member, in Apache's words; `None` on a standalone server.
@@ -118,9 +126,35 @@ impl ServerContext {
     }
 }
 
-/// Adds how many counters of znodes are high, and the highest sequence counter among them.
+fn report_expiries(tls: &PortTls, out: &mut Report) {
+    for (port, expiry) in tls.expiries() {
+        let help = "When the certificate of a port expires, as Unix time.";
+        out.keyed_gauge("zebu_certificate_expiry_timestamp_seconds", port, expiry.certificate.as_second(), help);
+
+        if let Some(expiry) = expiry.revocation_list {
+            let help = "When the first revocation list of a port expires, as Unix time.";
+            out.keyed_gauge("zebu_revocation_list_expiry_timestamp_seconds", port, expiry.as_second(), help);
+        }
+    }
+}
+
+fn report_tree(ReadState { tree, watches, .. }: &ReadState, out: &mut Report) {
+    let ephemerals: usize = tree.ephemerals().values().map(BTreeSet::len).sum();
+    out.gauge("znode_count", tree.len() + 1, "Znodes. The root counts twice, as in Apache ZooKeeper.");
+    out.gauge("ephemerals_count", ephemerals, "Znodes that will end with their sessions.");
+    out.gauge("approximate_data_size", tree.approximate_size(), "Bytes of all paths and data.");
+    out.gauge("watch_count", watches.len(), "Watches of this server's clients.");
+    out.gauge("global_sessions", tree.sessions().len(), "Sessions in the whole ensemble, without local ones.");
+
+    report_counters(tree, out);
+    quotas::write_to(tree, out);
+}
+
 fn report_counters(tree: &Tree, out: &mut Report) {
+    let help = "How many versions and sequence numbers of znodes have reached one billion. Versions wrap without harm.";
+    out.gauge("znode_counters_high", tree.high_counters().count(), help);
+
     let left = tree.high_counters().filter(|high| high.counter == Counter::Creates).map(|high| high.left).min();
-    out.gauge("znode_counters_high", tree.high_counters().count());
-    out.gauge("znode_counter_max", left.map_or(0, |left| i64::from(i32::MAX) - i64::from(left)));
+    let help = "The highest sequence number of a znode, or 0 below one billion. Sequential creates end at 2147483647.";
+    out.gauge("znode_counter_max", left.map_or(0, |left| i64::from(i32::MAX) - i64::from(left)), help);
 }
