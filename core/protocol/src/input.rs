@@ -164,6 +164,21 @@ pub enum Submission {
     },
 }
 
+impl Submission {
+    /// Takes the place of a write that the driver refuses. It is answered in its turn with
+    /// [`ZkError::BadArguments`](crate::error::ZkError::BadArguments), and nothing is logged.
+    pub fn refused(session: SessionId, xid: i32) -> Submission {
+        // This enum can't grow. No connection submits a ping.
+        Submission::Write { session, xid, op: OpCode::Ping, body: Bytes::new(), auth: Vec::new() }
+    }
+
+    /// Asks for a transaction that changes nothing, so that an idle server can make another snapshot. It belongs to no
+    /// connection, and gets no reply.
+    pub fn filler() -> Submission {
+        Submission::refused(SessionId(0), 0)
+    }
+}
+
 /// A getData or an exists without a watch. Neither copies anything, so they hardly delay commits.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SubmittedRead {

@@ -247,7 +247,7 @@ impl Service {
 
 impl Waiting {
     /// A request with a known reply that has to wait its turn.
-    fn with_reply(conn: ClientConnId, xid: i32, outcome: Outcome) -> Waiting {
+    pub(super) fn with_reply(conn: ClientConnId, xid: i32, outcome: Outcome) -> Waiting {
         Waiting { ready_reply: Some(outcome), ..Waiting::write(conn, xid) }
     }
 

@@ -47,9 +47,18 @@ impl Service {
 
         match request {
             Submission::Connect(request) => self.on_connect(peer, store, now, conn, request, fx),
+            // See `Submission::filler`.
+            Submission::Write { session: SessionId(0), op: OpCode::Ping, .. } => {
+                self.pass_to_leader(peer, store, now, Forwarded::refused(SessionId(0), 0), fx);
+            }
             Submission::Write { session, xid, op, body, auth } => {
                 if self.connections.get(&session) != Some(&conn) {
                     close(fx, conn, CloseReason::SessionMoved);
+                    return;
+                }
+                // See `Submission::refused`.
+                if op == OpCode::Ping {
+                    self.wait(store, session, Waiting::with_reply(conn, xid, Err(ZkError::BadArguments)), fx);
                     return;
                 }
 
@@ -75,11 +84,7 @@ impl Service {
                 let waiting = Waiting { closes: op == OpCode::CloseSession, ..Waiting::write(conn, xid) };
                 self.waiting.entry(session).or_default().push_back(waiting);
                 let request = Forwarded { session, cxid: xid, op: op.code(), body, auth };
-                if self.lead.is_some() {
-                    self.propose(peer, store, now, Owner::Local, request, fx);
-                } else {
-                    peer.send_to_leader(fx, PeerMsg::Request(request));
-                }
+                self.pass_to_leader(peer, store, now, request, fx);
             }
             Submission::Sync { xid, .. } if self.is_read_only() => {
                 let outcome = Err(ZkError::NotReadOnly);
@@ -185,10 +190,22 @@ impl Service {
         body.put_i32(timeout_ms);
         let op = OpCode::CreateSession.code();
         let forwarded = Forwarded { session, cxid: 0, op, body: body.freeze(), auth: Vec::new() };
+        self.pass_to_leader(peer, store, now, forwarded, fx);
+    }
+
+    /// Proposes a request of this server if it leads, and otherwise forwards it.
+    fn pass_to_leader<R: ReadStore>(
+        &mut self,
+        peer: &mut Peer,
+        store: &mut R,
+        now: Now,
+        request: Forwarded,
+        fx: &mut Effects,
+    ) {
         if self.lead.is_some() {
-            self.propose(peer, store, now, Owner::Local, forwarded, fx);
+            self.propose(peer, store, now, Owner::Local, request, fx);
         } else {
-            peer.send_to_leader(fx, PeerMsg::Request(forwarded));
+            peer.send_to_leader(fx, PeerMsg::Request(request));
         }
     }
 

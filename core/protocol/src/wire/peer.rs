@@ -1,8 +1,10 @@
 //! The packets on the quorum port, which are those of Apache's server (`QuorumPacket`).
 
 use crate::id::{Epoch, ServerId, SessionId, Zxid};
+use crate::wire::client::Request;
 use crate::wire::frame::put_frame;
 use crate::wire::jute::{DecodeError, Fault, MAX_FIELD, Put, Reader};
+use crate::wire::op::OpCode;
 use crate::wire::record::Id;
 use crate::wire::snapshot_body::BodyScanner;
 use alloc::string::String;
@@ -37,6 +39,16 @@ pub struct Forwarded {
     pub body: Bytes,
     /// The client's identities (`ip` first). Empty for createSession.
     pub auth: Vec<Id>,
+}
+
+impl Forwarded {
+    /// A request that every leader refuses, also Apache's: the deletion of the root. The error is
+    /// [`ZkError::BadArguments`](crate::error::ZkError::BadArguments), unless the session is no longer valid.
+    pub fn refused(session: SessionId, cxid: i32) -> Forwarded {
+        let mut body = BytesMut::new();
+        Request::Delete { path: "/".into(), version: -1 }.encode(&mut body);
+        Forwarded { session, cxid, op: OpCode::Delete.code(), body: body.freeze(), auth: Vec::new() }
+    }
 }
 
 /// A packet on the quorum port. Fields named `zxid` are the packet's own zxid.

@@ -123,6 +123,11 @@ impl PeerState {
 }
 
 impl Peer {
+    /// Whether `server` has shown in an election that it runs Zebu 0.2.0 or later.
+    pub fn is_known_as_zebu(&self, server: ServerId) -> bool {
+        self.state.peers.get(&server).is_some_and(|info| info.lineage.has_disk_id())
+    }
+
     /// The servers that have shown another history than this server's.
     pub fn foreign_servers(&self) -> impl Iterator<Item = (ServerId, Conflict)> + '_ {
         let refused = self.state.refused_leader.filter(|(leader, _)| !self.state.is_foreign(*leader));

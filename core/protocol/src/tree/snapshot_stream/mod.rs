@@ -91,6 +91,17 @@ impl fmt::Display for SnapshotStreamError {
 
 impl core::error::Error for SnapshotStreamError {}
 
+impl Tree {
+    /// The size in bytes of the body of a snapshot that begins now. The time for this doesn't depend on that size.
+    pub fn snapshot_size(&self) -> u64 {
+        let sessions = size_of::<i32>() + self.sessions.len() * (size_of::<i64>() + size_of::<i32>());
+        let acls = size_of::<i32>() + self.acls.lists_now().bytes();
+        // The root is written with an empty path.
+        let znodes = self.len() * NODE_SIZE + END_SIZE - path::ROOT.len();
+        (sessions + acls + znodes) as u64 + self.data_bytes
+    }
+}
+
 impl SnapshotStream {
     /// Begins a snapshot of the present state. The time for this doesn't depend on the number of znodes or ACLs. Until
     /// [`SnapshotStream::end`], the tree keeps up to `limit` bytes of old versions.
@@ -100,13 +111,11 @@ impl SnapshotStream {
         out.put_i32(i32::try_from(tree.acls.len()).unwrap_or(i32::MAX));
         let acls = tree.acls.lists_now();
 
-        // The root is written with an empty path.
-        let fixed = out.len() + acls.bytes() + tree.len() * NODE_SIZE + END_SIZE - path::ROOT.len();
         SnapshotStream {
             id: tree.nodes.begin_snapshot(limit),
             digest: SnapshotDigest { zxid: tree.applied, version: digest::VERSION, tree: tree.digest },
             znodes: tree.len(),
-            size: fixed as u64 + tree.data_bytes,
+            size: tree.snapshot_size(),
             out,
             acls: Some((acls, i64::MIN)),
             path: String::new(),
