@@ -188,6 +188,16 @@ impl Lineage {
         earlier.current.is_some() && self.last_shared_epoch(earlier) == Some(epoch) && has_last && !is_restored
     }
 
+    /// The last transaction of `other` that this history certainly has, if that includes all of its known commits.
+    pub(crate) fn has_commits_of(&self, mut other: Lineage) -> Option<Zxid> {
+        let epoch = self.last_shared_epoch(&other)?;
+        let shared = Some(self.end_of(epoch).min(other.end_of(epoch))).filter(|shared| *shared >= other.committed)?;
+
+        other.truncate(shared);
+        other.last = shared;
+        self.continues(&other).then_some(shared)
+    }
+
     /// How far the history had come at most when `epoch` ended.
     pub(crate) fn end_of(&self, epoch: Epoch) -> Zxid {
         self.epochs_after(Some(epoch)).next().map_or(self.last, |(_, start)| start.previous)

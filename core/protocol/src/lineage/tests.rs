@@ -110,3 +110,19 @@ fn a_history_continues_another_only_if_it_has_its_last_transaction() {
         assert_eq!(leader.continues(&own), expected, "{leader:?}");
     }
 }
+
+#[test]
+fn a_history_is_shared_up_to_the_proposals_that_were_never_committed() {
+    let leader: Lineage = "log=300000004,300000004 current=3 epoch=1,a,0,0 epoch=3,c,100000009,0".parse().unwrap();
+    let shared = Some(Zxid::new(Epoch(1), 9));
+
+    for (own, expected, what) in [
+        ("log=100000009,10000000c current=1 epoch=1,a,0,0", shared, "proposals of the same epoch"),
+        ("log=100000009,200000002 current=2 epoch=1,a,0,0 epoch=2,b,100000009,0", shared, "of a lost epoch"),
+        ("log=10000000a,10000000c current=1 epoch=1,a,0,0", None, "a commit that the leader lacks"),
+        ("log=100000009,10000000c current=1 epoch=1,f,0,0", None, "another history"),
+        ("log=0,10000000c epoch=1,a,0,0", None, "damaged"),
+    ] {
+        assert_eq!(leader.has_commits_of(own.parse().unwrap()), expected, "{what}");
+    }
+}

@@ -166,6 +166,7 @@ impl Peer {
             overruled_members: None,
             edition,
             contained_in: None,
+            shared_before: None,
         };
         let final_vote = state.own_vote();
         Peer {

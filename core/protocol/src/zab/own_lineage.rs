@@ -201,6 +201,14 @@ impl PeerState {
         own.last <= zxid && zxid.counter() < RESTORED_COUNTER && theirs.lineage.continues(&own)
     }
 
+    /// `leader` is about to change this history by a TRUNC or a SNAP with this zxid.
+    pub(super) fn record_shared_history(&mut self, leader: ServerId, zxid: Zxid) {
+        let theirs = self.peers.get(&leader).filter(|info| info.relation == Relation::Shared);
+        let shared = theirs.zip(self.present_lineage()).and_then(|(theirs, own)| theirs.lineage.has_commits_of(own));
+        let is_kept = |shared: &Zxid| *shared <= zxid && zxid.counter() < RESTORED_COUNTER;
+        self.shared_before = shared.filter(is_kept).map(|shared| (zxid, shared));
+    }
+
     /// The state of `leader` has replaced the data. The old facts hold only if both had the same history.
     pub(super) fn record_snapshot(&mut self, leader: ServerId) {
         let info = self.peers.get(&leader);
@@ -236,6 +244,12 @@ impl Peer {
     /// contains all data that it replaces. Otherwise a driver may want to keep the old files.
     pub fn is_contained_in_state(&self, zxid: Zxid) -> bool {
         self.state.contained_in == Some(zxid)
+    }
+
+    /// For a [`Record::Truncate`](crate::effect::Record::Truncate) or an `Install` with this zxid: a transaction up to which
+    /// the leader certainly has the old history. No later one is known to be committed.
+    pub fn shared_history_before(&self, zxid: Zxid) -> Option<Zxid> {
+        self.state.shared_before.and_then(|(record, shared)| (record == zxid).then_some(shared))
     }
 
     /// Changes when the lineage should be stored soon. Nothing waits for that. Between these changes only the end of the

@@ -162,6 +162,9 @@ pub struct PeerState {
     /// The leader's state that was installed last, if it is known to contain the history that it has replaced.
     #[cfg_attr(feature = "checkpoint", serde(skip))]
     pub(super) contained_in: Option<Zxid>,
+    /// The zxid of the last TRUNC or SNAP, and how far the leader is known to have the history that it has changed.
+    #[cfg_attr(feature = "checkpoint", serde(skip))]
+    pub(super) shared_before: Option<(Zxid, Zxid)>,
 }
 
 /// What a step needs besides the role itself.

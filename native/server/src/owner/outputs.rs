@@ -7,6 +7,7 @@ use crate::owner::latency::LatencyTracker;
 use crate::owner::snapshot_schedule::SnapshotSchedule;
 use crate::peers::election::Election;
 use crate::peers::quorum::Quorum;
+use crate::store::replaced_files::OldData;
 use crate::store::thread::{Records, Storage};
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
@@ -16,7 +17,7 @@ use std::time::Instant;
 use tracing::{debug, info, trace, warn};
 use zebu_protocol::config::Membership;
 use zebu_protocol::effect::{CloseReason, Effect, Effects, HaltReason, Record, ToClient};
-use zebu_protocol::id::ServerId;
+use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::input::Input;
 use zebu_protocol::protocol_event::ProtocolEvent;
 use zebu_protocol::wire::notification::ServerState;
@@ -98,7 +99,9 @@ pub(super) fn carry_out(
             Effect::Store { lsn, record } => {
                 if let Record::Install { zxid, .. } = &record {
                     context.last_snapshot.written(*zxid);
-                    out.storage.announce_state(peer.is_contained_in_state(*zxid).then_some(*zxid));
+                }
+                if let Record::Install { zxid, .. } | Record::Truncate { to: zxid } = &record {
+                    out.storage.announce_replacement(*zxid, old_data(peer, &record, *zxid));
                 }
                 if let Record::Membership(members) = &record {
                     out.members_changed(members);
@@ -169,6 +172,14 @@ pub(super) fn carry_out(
         }
     }
     None
+}
+
+/// What the core knows about the data that a record with this zxid replaces.
+fn old_data(peer: &Peer, record: &Record, zxid: Zxid) -> OldData {
+    if matches!(record, Record::Install { .. }) && peer.is_contained_in_state(zxid) {
+        return OldData::Contained;
+    }
+    peer.shared_history_before(zxid).map_or(OldData::Unknown, OldData::SharedUpto)
 }
 
 /// Logs a note of the core: changes of role, epoch and quorum at level `info`, intermediate steps at level `debug`.

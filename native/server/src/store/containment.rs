@@ -6,7 +6,7 @@
 //! epoch numbers. So the state must reach this server's last transaction within its epoch, and both must have a write of
 //! that epoch with the same zxid and the same time.
 
-use super::log::source::scan;
+use super::log_source::scan;
 use super::snapshots::{SnapshotFile, Unusable};
 use crate::store::request::restored_zxid;
 use crate::support::files::{self, ReadAhead};

@@ -4,8 +4,8 @@
 
 use super::damage_marker::{self, is_marked};
 use super::dir::Dirs;
-use super::log::source::FileSource;
 use super::log_index::LogIndex;
+use super::log_source::FileSource;
 use super::recovery::{RecoveryError, ServerMode, recover};
 use super::{epochs, install};
 use crate::metrics::Metrics;

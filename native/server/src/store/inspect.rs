@@ -3,7 +3,7 @@
 //! A start also repairs what a crash left incomplete. This uses the same code, but only reports.
 
 use super::compression::{GZIP_MAGIC, SNAPPY_MAGIC};
-use super::log::source::FileSource;
+use super::log_source::FileSource;
 use super::recovery::{RecoveryError, Repair, open_newest, require_no_history};
 use super::snapshots::SnapshotFile;
 use super::{dir_marker, epochs, install};

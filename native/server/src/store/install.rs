@@ -5,6 +5,7 @@
 //! them. Finally the file is renamed to a snapshot. If a crash interrupts this, the next start finishes it.
 
 use super::log_index::LogIndex;
+use super::replaced_files::OldData;
 use super::snapshots::{self, SnapshotFile};
 use super::{containment, damage_marker, received, replaced_files};
 use crate::support::files::{self, FileError, ReadAhead};
@@ -14,15 +15,6 @@ use zebu_protocol::disk::names::{self, Compression};
 use zebu_protocol::id::Zxid;
 
 const PREFIX: &str = "install.";
-
-/// What the core knows about the data that a state replaces.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OldData {
-    /// The lineages show that the state contains it.
-    Contained,
-    /// Only the files can show that.
-    Unknown,
-}
 
 /// Replaces all data in the two folders.
 pub fn install(
@@ -40,8 +32,13 @@ pub fn install(
     }
 
     let state = Begun { zxid, compression, path };
-    if old == OldData::Unknown || is_damaged(snapshot_dir, log_dir) {
-        keep_old_files(snapshot_dir, log_dir, &state)?;
+    let is_intact = !is_damaged(snapshot_dir, log_dir);
+    match old {
+        OldData::Contained if is_intact => {}
+        OldData::SharedUpto(shared) if is_intact => replaced_files::keep_proposals(snapshot_dir, log_dir, shared)?,
+        OldData::Contained | OldData::SharedUpto(_) | OldData::Unknown => {
+            keep_old_files(snapshot_dir, log_dir, &state)?
+        }
     }
     finish(snapshot_dir, log_dir, &state)
 }

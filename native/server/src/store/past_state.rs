@@ -2,9 +2,10 @@
 
 use super::backup::Consistency;
 use super::inspect::{Folders, StartError, require_no_install};
-use super::log::source::scan;
 use super::log_index::LogIndex;
+use super::log_source::scan;
 use super::recovery::{LogReader, RecoveryError, Repair};
+use super::replaced_files;
 use super::snapshots::{self, Unusable};
 use crate::support::files::{self, FileError, ReadAhead};
 use std::path::{Path, PathBuf};
@@ -36,6 +37,12 @@ pub enum PastStateError {
     /// There is nothing to apply the log to.
     #[error("{}: there is no valid snapshot; use the directory of another server", .0.display())]
     NoSnapshot(PathBuf),
+    /// The folder was set aside after a routine failure.
+    #[error(
+        "{0}: this directory only has the proposals that a leader has dropped, and no snapshot. `zebu log dump {0}` \
+         shows them. The server has all earlier data"
+    )]
+    OnlyProposals(String),
     /// The older files were purged or replaced.
     #[error(
         "{}: no valid snapshot is old enough for this zxid or time. Choose a later one, or use the directory of another \
@@ -77,6 +84,10 @@ pub struct PastState {
 /// Rebuilds the state at `until`. With `allow_fuzzy`, it need not match its digest.
 pub fn rebuild(folders: &Folders, until: Until, allow_fuzzy: bool) -> Result<PastState, PastStateError> {
     require_no_install(folders)?;
+    if files::snapshots(&folders.snapshots)?.is_empty() && replaced_files::has_only_proposals(&folders.logs) {
+        return Err(PastStateError::OnlyProposals(folders.logs.display().to_string()));
+    }
+
     let upto = match until {
         Until::End => None,
         Until::Zxid(zxid) => Some(zxid),

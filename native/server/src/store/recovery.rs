@@ -4,8 +4,8 @@
 use super::dir::Dirs;
 use super::dir_marker::MismatchedDirs;
 use super::epochs::{self, EpochError};
-use super::log::source::FileSource;
 use super::log_index::{self, LogIndex};
+use super::log_source::FileSource;
 use super::snapshots::{self, SnapshotsError};
 use super::{install, log, pipeline, replaced_files};
 use crate::metrics::Metrics;
@@ -380,7 +380,7 @@ impl LogReader {
             let Some((path, scanner)) = &mut self.open else {
                 let Some((_, path)) = self.files.pop() else { return self.require_none_before(None).map(|()| None) };
                 let read_ahead = if repair == Repair::Yes { ReadAhead::On } else { ReadAhead::Off };
-                self.open = Some((path.clone(), log::source::scan(&path, read_ahead)?));
+                self.open = Some((path.clone(), log_source::scan(&path, read_ahead)?));
                 continue;
             };
             let Some(record) = scanner.next_record()? else {

@@ -3,15 +3,17 @@
 //!
 //! The files are linked into a new folder `replaced-by.<zxid>` before any of them changes. The folder gets its name when
 //! it is complete, and is then a data directory that `zebu backup --from` can read. It is only removed on request.
+//!
+//! After a routine failure, the lineages do prove that. The folder then only gets a log with the dropped proposals.
 
-use super::{dir_marker, epochs, log_index, purge, snapshots};
+use super::{dir_marker, epochs, log_excerpt, log_index, purge, snapshots};
 use crate::platform::file::{FileExt as _, FileId, SyncExt as _, create_dirs, id_at, open_to_sync};
 use crate::support::files::{self, FileError};
 use std::collections::HashSet;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
-use tracing::warn;
+use tracing::{info, warn};
 use zebu_protocol::id::Zxid;
 
 const PREFIX: &str = "replaced-by.";
@@ -24,6 +26,17 @@ const TRIM_STEP: usize = 16 << 10;
 
 /// How many of the newest logs are trimmed. The leader waits meanwhile, and the zeros of closed files are only holes.
 const MAX_TRIMMED: usize = 16;
+
+/// What the core knows about the data that a state replaces, or that is truncated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OldData {
+    /// The lineages show that the state contains it.
+    Contained,
+    /// The lineages show that the leader has the same history up to this transaction.
+    SharedUpto(Zxid),
+    /// Only the files can show more.
+    Unknown,
+}
 
 /// The files of one folder that are set aside.
 struct Part<'a> {
@@ -54,20 +67,55 @@ pub(super) fn keep_tail(snapshot_dir: &Path, log_dir: &Path, to: Zxid) -> Result
     keep(Part { dir: snapshot_dir, files: snapshots }, Part { dir: log_dir, files: logs }, to, &why)
 }
 
+/// Sets only the transactions after `shared` aside, since the leader has all others. If the log doesn't have them all,
+/// everything is kept.
+pub(super) fn keep_proposals(snapshot_dir: &Path, log_dir: &Path, shared: Zxid) -> Result<(), FileError> {
+    let is_in_log = files::snapshots(snapshot_dir)?.last().is_none_or(|(newest, ..)| *newest <= shared);
+    let folder = new_unfinished_folder(log_dir)?;
+    let copied = if is_in_log { log_excerpt::copy_after(log_dir, shared, &folder)? } else { None };
+
+    let Some(count @ 1..) = copied else {
+        fs::remove_dir_all(&folder).map_err(FileError::new("can't remove", &folder))?;
+        return if copied.is_some() { Ok(()) } else { keep_all(snapshot_dir, log_dir, shared) };
+    };
+
+    let is_free = |name: &String| !snapshot_dir.join(name).exists() && !log_dir.join(name).exists();
+    let kept = log_dir.join(names(shared).find(is_free).unwrap_or_default());
+    files::rename(&folder, &kept)?;
+    info!(
+        "dropping the proposals after {shared}, which the leader doesn't have (count: {count}). That is normal after \
+         the failure of a leader. `zebu log dump {}` shows them",
+        kept.display()
+    );
+    Ok(())
+}
+
+/// The names that a folder for this zxid may get, in the order in which they are tried.
+fn names(zxid: Zxid) -> impl Iterator<Item = String> {
+    let first = format!("{PREFIX}{:x}", zxid.0);
+    std::iter::once(first.clone()).chain((2_u64..).map(move |number| format!("{first}.{number}")))
+}
+
+fn new_unfinished_folder(dir: &Path) -> Result<PathBuf, FileError> {
+    let folder = dir.join(UNFINISHED);
+    if folder.exists() {
+        fs::remove_dir_all(&folder).map_err(FileError::new("can't remove", &folder))?;
+    }
+    create_dirs(&folder).map_err(FileError::new("can't create the directory", &folder))?;
+    Ok(folder)
+}
+
 fn keep(mut snapshots: Part<'_>, mut logs: Part<'_>, zxid: Zxid, why: &str) -> Result<(), FileError> {
     if snapshots.files.is_empty() && logs.files.is_empty() {
         return Ok(());
     }
 
-    let first_name = format!("{PREFIX}{:x}", zxid.0);
-    let (mut name, mut number) = (first_name.clone(), 1);
-    while snapshots.dir.join(&name).exists() || logs.dir.join(&name).exists() {
-        // A crash has interrupted the replacement after this step.
-        if snapshots.is_in(&name) && logs.is_in(&name) {
-            return Ok(());
-        }
-        number += 1;
-        name = format!("{first_name}.{number}");
+    let is_kept = |name: &str| snapshots.is_in(name) && logs.is_in(name);
+    let is_free = |name: &str| !snapshots.dir.join(name).exists() && !logs.dir.join(name).exists();
+    let name = names(zxid).find(|name| is_free(name) || is_kept(name)).unwrap_or_default();
+    // A crash has interrupted the replacement after this step.
+    if is_kept(&name) {
+        return Ok(());
     }
 
     for log in logs.files.iter().rev().take(MAX_TRIMMED) {
@@ -99,11 +147,7 @@ impl Part<'_> {
     }
 
     fn link_into(&self, name: &str) -> Result<(), FileError> {
-        let folder = self.dir.join(UNFINISHED);
-        if folder.exists() {
-            fs::remove_dir_all(&folder).map_err(FileError::new("can't remove", &folder))?;
-        }
-        create_dirs(&folder).map_err(FileError::new("can't create the directory", &folder))?;
+        let folder = new_unfinished_folder(self.dir)?;
 
         // With these, a backup can tell whether it has all logs.
         let small = [epochs::ACCEPTED, epochs::CURRENT, dir_marker::NAME, log_index::NAME].map(|n| self.dir.join(n));
@@ -175,9 +219,16 @@ pub fn remove(folder: &Path) -> Result<(), FileError> {
     fs::remove_dir_all(folder).map_err(FileError::new("can't remove", folder))
 }
 
+/// Whether a folder has the proposals that a leader has dropped, without the data that they would have changed.
+pub fn has_only_proposals(folder: &Path) -> bool {
+    let is_set_aside = folder.file_name().is_some_and(|name| name.to_string_lossy().starts_with(PREFIX));
+    is_set_aside
+        && files::listing(folder).is_ok_and(|files| matches!(&files[..], [(name, _)] if name.starts_with("log.")))
+}
+
 /// Reminds the operator of the data that was set aside, since nothing else removes it.
 pub(super) fn remind(snapshot_dir: &Path) -> Result<(), FileError> {
-    let count = folders(snapshot_dir)?.len();
+    let count = folders(snapshot_dir)?.iter().filter(|folder| !has_only_proposals(folder)).count();
     if count > 0 {
         warn!(
             "{}/{PREFIX}*: replaced data takes disk space (directories: {count}); if no znodes are missing, remove it \

@@ -3,8 +3,8 @@
 
 use super::backlog::{DiskBacklog, txn_bytes, weight};
 use super::batch_limit::BatchLimit;
-use super::install::OldData;
 use super::log::LogWriter;
+use super::replaced_files::OldData;
 use super::settings::{Deliver, Settings};
 use super::snapshot_thread::{SnapshotJob, SnapshotThread};
 use super::{damage_marker, epochs, install, log_index};
@@ -33,8 +33,8 @@ enum Work {
     /// Effects, and when they were queued.
     Records(Records, Instant),
     Snapshot(Box<SnapshotJob>),
-    /// The zxid of the next state from a leader, if that is known to contain all data.
-    Containing(Option<Zxid>),
+    /// What is known about the data that the next truncation or state with this zxid replaces.
+    Replacing(Zxid, OldData),
     Restore {
         file: PathBuf,
         zxid: Zxid,
@@ -82,9 +82,9 @@ impl Storage {
         }
     }
 
-    /// Says before a leader's state is queued whether that is known to contain all data; then with its zxid.
-    pub fn announce_state(&self, containing: Option<Zxid>) {
-        self.queue(Work::Containing(containing));
+    /// Says what is known about the old data, before a truncation or a leader's state with this zxid is queued.
+    pub fn announce_replacement(&self, zxid: Zxid, old: OldData) {
+        self.queue(Work::Replacing(zxid, old));
     }
 
     /// Has a snapshot written, as soon as the effects before it are durable.
@@ -129,7 +129,7 @@ struct Executor {
     deliver: Arc<Deliver>,
     waiting: Arc<AtomicU64>,
     limit: BatchLimit,
-    containing: Option<Zxid>,
+    replacing: Option<(Zxid, OldData)>,
 }
 
 impl Executor {
@@ -137,7 +137,7 @@ impl Executor {
         let Settings { log_dir, pre_alloc, log_limit, force_sync, fsync_warning, .. } = &settings;
         let log = LogWriter::new(log_dir, *pre_alloc, *log_limit, *force_sync, *fsync_warning);
         let limit = BatchLimit::new(settings.backlog.sync_time());
-        Executor { log, settings, snapshot: None, deliver, waiting, limit, containing: None }
+        Executor { log, settings, snapshot: None, deliver, waiting, limit, replacing: None }
     }
 
     /// Executes tasks until the thread is stopped, or until the first failure.
@@ -175,7 +175,7 @@ impl Executor {
                     self.execute_records(records, &mut batch)?;
                 }
                 Work::Snapshot(job) => self.start_snapshot(*job)?,
-                Work::Containing(zxid) => self.containing = zxid,
+                Work::Replacing(zxid, old) => self.replacing = Some((zxid, old)),
                 Work::Restore { file, zxid, accepted, finished } => {
                     self.restore(&file, zxid, accepted)?;
                     batch.last = None;
@@ -239,7 +239,8 @@ impl Executor {
         match record {
             Record::Txn { zxid, txn } => self.log.append(zxid, &txn),
             Record::Truncate { to } => {
-                self.log.truncate(to, &self.settings.snapshot_dir)?;
+                let old = self.take_old_data(to);
+                self.log.truncate(to, &self.settings.snapshot_dir, old)?;
                 self.settings.check.list_logs()
             }
             Record::AcceptedEpoch(epoch) => self.write_epoch(epochs::ACCEPTED, epoch),
@@ -253,12 +254,16 @@ impl Executor {
                 info!("replacing all data with the leader's state at {zxid}");
                 self.snapshot = None;
                 self.log.roll()?;
+                let old = self.take_old_data(zxid);
                 let Settings { snapshot_dir, log_dir, compression, .. } = &self.settings;
-                let old = if self.containing.take() == Some(zxid) { OldData::Contained } else { OldData::Unknown };
                 install::install(snapshot_dir, log_dir, zxid, &body, *compression, old)?;
                 self.settings.check.list_logs()
             }
         }
+    }
+
+    fn take_old_data(&mut self, zxid: Zxid) -> OldData {
+        self.replacing.take().filter(|(announced, _)| *announced == zxid).map_or(OldData::Unknown, |(_, old)| old)
     }
 
     fn write_members(&mut self, members: &Membership) -> Result<(), FileError> {

@@ -61,6 +61,7 @@ impl Learner {
         }
 
         cx.fx.report(|| ProtocolEvent::Syncing { kind: SyncKind::Trunc, zxid: to });
+        state.record_shared_history(self.leader, to);
         let dropped = state.history.truncate(to);
         state.change_lineage(|lineage| lineage.truncate(to));
         state.store(Record::Truncate { to }, cx.fx);
@@ -198,6 +199,7 @@ impl Learner {
         cx.state_machine.install(zxid, &body).map_err(|why| Refusal::Violation(Violation::Malformed(why)))?;
 
         state.contained_in = Some(zxid).filter(|zxid| state.is_only_behind(self.leader, *zxid));
+        state.record_shared_history(self.leader, zxid);
         state.history.reset(zxid);
         state.record_snapshot(self.leader);
         if !state.edition.records_identity() {

@@ -1,7 +1,7 @@
 //! The recent changes of a path. They are read from the transaction log, so they cost nothing until somebody asks.
 
 use crate::context::ServerContext;
-use crate::store::log::source;
+use crate::store::log_source;
 use crate::support::files::{self, FileError, ReadAhead};
 use std::collections::VecDeque;
 use std::path::Path;

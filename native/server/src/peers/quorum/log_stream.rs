@@ -1,8 +1,8 @@
 //! Reads the transactions after a given one from log files while the server keeps writing them.
 
 use crate::platform::file::used_space;
-use crate::store::log::source::{FileSource, scan};
 use crate::store::log_index::LogIndex;
+use crate::store::log_source::{FileSource, scan};
 use crate::support::files::{self, FileError, ReadAhead};
 use bytes::Bytes;
 use std::collections::VecDeque;

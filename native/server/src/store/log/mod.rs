@@ -1,12 +1,12 @@
 //! The transaction log: appending records and truncating.
 
-pub mod source;
 #[cfg(test)]
 mod tests;
 
 use super::log_file::{self, LogFile};
+use super::replaced_files::OldData;
 use super::write_buffer::{HUGE_PAGE, WriteBuffer};
-use super::{log_index, replaced_files, snapshots};
+use super::{log_index, log_source, replaced_files, snapshots};
 use crate::platform::file::{FileExt as _, SyncExt as _, link_count};
 use crate::support::entropy;
 use crate::support::files::{self, FileError, ReadAhead};
@@ -289,12 +289,12 @@ impl LogWriter {
     }
 
     /// Removes every record after `to`, durably. A crash in the middle leaves a longer prefix of the same history.
-    /// The records are set aside first, together with a snapshot from `snapshot_dir`.
+    /// The records are set aside first, with a snapshot from `snapshot_dir` unless the leader has the same history.
     ///
     /// # Errors
     /// Also if `to` can't be found. Its record was then damaged after it was written, and truncating there would remove
     /// acknowledged transactions.
-    pub fn truncate(&mut self, to: Zxid, snapshot_dir: &Path) -> Result<(), FileError> {
+    pub fn truncate(&mut self, to: Zxid, snapshot_dir: &Path, old: OldData) -> Result<(), FileError> {
         self.roll()?;
         // With a snapshot of exactly `to`, its record may be missing.
         let is_snapshot = files::snapshots(snapshot_dir)?
@@ -311,7 +311,10 @@ impl LogWriter {
             return Ok(());
         }
 
-        replaced_files::keep_tail(snapshot_dir, &self.dir, to)?;
+        match old {
+            OldData::SharedUpto(_) => replaced_files::keep_proposals(snapshot_dir, &self.dir, to)?,
+            OldData::Contained | OldData::Unknown => replaced_files::keep_tail(snapshot_dir, &self.dir, to)?,
+        }
         log_index::end_at(&self.dir, to)?;
 
         for (_, path) in above.into_iter().rev() {
@@ -325,7 +328,7 @@ impl LogWriter {
 
 /// The length of a file that is truncated after `to`. `None` if it ends there already.
 fn end_after(path: &Path, to: Zxid, is_snapshot: bool) -> Result<Option<usize>, FileError> {
-    let mut records = source::scan(path, ReadAhead::On)?;
+    let mut records = log_source::scan(path, ReadAhead::On)?;
     let (mut end, mut reached) = (HEADER_SIZE, is_snapshot);
     while let Some(record) = records.next_record()? {
         // A later record proves as well as `to` itself that nothing is missing before it.

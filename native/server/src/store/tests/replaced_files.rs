@@ -2,7 +2,9 @@
 
 use super::*;
 use crate::store::damage_marker;
+use crate::store::inspect::LogFacts;
 use crate::store::past_state::{Until, rebuild};
+use crate::store::replaced_files::{OldData, has_only_proposals};
 use crate::store::request::restored_zxid;
 
 /// The last transaction that a backup finds in each folder that was set aside, in the order of their names.
@@ -105,4 +107,34 @@ fn a_separate_log_folder_is_set_aside_without_its_preallocated_space() {
     let [snapshots, logs] = [&dirs.snapshots, &dirs.logs].map(|dir| dir.join("replaced-by.100000001"));
     assert!(fs::metadata(logs.join("log.100000001")).expect("kept").len() < 64 << 10);
     assert_eq!(rebuild(&Folders { snapshots, logs }, Until::End, false).expect("whole").tree.applied(), z(3));
+}
+
+#[test]
+fn of_a_shared_history_only_the_dropped_proposals_are_kept() {
+    for record in [Record::Truncate { to: z(1) }, state(at(2, 1), [z(1), at(2, 1)], 0)] {
+        let (disk, ..) = three();
+        let (Record::Truncate { to: zxid } | Record::Install { zxid, .. }) = record else { unreachable!() };
+        let (storage, _said) = disk.storage();
+        storage.announce_replacement(zxid, OldData::SharedUpto(z(1)));
+        storage.store(vec![(Lsn(1), Record::AcceptedEpoch(Epoch(2))), (Lsn(2), record)]);
+        storage.stop();
+
+        let folder = disk.dir().join("replaced-by.100000001");
+        assert!(has_only_proposals(&folder));
+        let facts = LogFacts::gather(&folder.join("log.100000002"), |_, _| true).expect("readable");
+        assert_eq!((facts.is_sound(), facts.span), (true, Some((z(2), z(3)))));
+        assert_eq!(disk.last(), Ok(zxid));
+    }
+}
+
+#[test]
+fn proposals_that_are_in_a_snapshot_are_kept_with_all_data() {
+    let (disk, ..) = three();
+    disk.compact(z(3)).expect("made");
+    let (storage, _said) = disk.storage();
+    storage.announce_replacement(z(2), OldData::SharedUpto(z(2)));
+    storage.store(vec![(Lsn(1), state(z(2), (1..=2).map(z), 0))]);
+    storage.stop();
+
+    assert_eq!(kept(&disk), [z(3)]);
 }

@@ -1,7 +1,7 @@
 //! The storage thread's order, batches and failures.
 
 use super::{Disk, epochs, records, txn, z};
-use crate::store::log::source;
+use crate::store::log_source;
 use crate::store::settings::Settings;
 use crate::store::thread::{Records, Storage};
 use crate::support::files::ReadAhead;
