@@ -3,7 +3,7 @@
 use super::dir::Dirs;
 use super::snapshots;
 use crate::config_file::StorageCfg;
-use crate::platform::file::{SyncExt as _, free_space, link_count};
+use crate::platform::file::{SyncExt as _, free_space, is_only_user, link_count};
 use crate::support::files::{self, FileError};
 use std::fs::File;
 use std::io;
@@ -64,13 +64,13 @@ pub fn remove(path: &Path) -> Result<(), FileError> {
     Ok(())
 }
 
-/// Shortens a removed file, unless it has another name or a [reader](files::open). Returns the number of steps.
+/// Shortens a removed file, unless it has another name or may have a reader. Returns the number of steps.
 fn free_in_steps(file: &File, path: &Path) -> io::Result<u64> {
-    if link_count(file)? > 0 || file.try_lock().is_err() {
-        return Ok(0);
-    }
     // A crash must not bring back the name with a shorter file.
     files::sync_dir(files::folder_of(path)).map_err(io::Error::other)?;
+    if link_count(file)? > 0 || !is_only_user(file) {
+        return Ok(0);
+    }
 
     let steps = file.metadata()?.len().div_ceil(FREED_AT_ONCE);
     for step in (0..steps).rev() {
@@ -117,17 +117,16 @@ impl Autopurge {
     }
 }
 
-#[cfg(all(test, unix))]
+#[cfg(all(test, target_os = "linux"))]
 mod tests {
     use super::*;
-    use crate::support::files::ReadAhead;
     use std::fs;
 
     #[test]
     fn a_large_file_is_freed_in_steps_unless_somebody_else_has_it() {
         let dir = tempfile::tempdir().unwrap();
         let (path, link) = (dir.path().join("log.1"), dir.path().join("link"));
-        let steps = |size: u64, share: &dyn Fn() -> Option<io::BufReader<File>>| {
+        let steps = |size: u64, share: &dyn Fn() -> Option<File>| {
             let file = File::create(&path).unwrap();
             file.set_len(size).unwrap();
             let _reader = share();
@@ -138,7 +137,7 @@ mod tests {
         let size = 3 * FREED_AT_ONCE;
         assert_eq!(steps(size, &|| None), (3, 0));
         assert_eq!(steps(10 * size, &|| None), (30, 0));
-        assert_eq!(steps(size, &|| files::open(&path, ReadAhead::Off).ok()), (0, size));
+        assert_eq!(steps(size, &|| File::open(&path).ok()), (0, size));
         assert_eq!(steps(size, &|| fs::hard_link(&path, &link).map(|()| None).unwrap()), (0, size));
     }
 }

@@ -59,14 +59,6 @@ pub enum ReadAhead {
 /// It can't be opened.
 pub fn open(path: &Path, read_ahead: ReadAhead) -> io::Result<BufReader<File>> {
     let file = File::open(path)?;
-    // A purge shortens a removed file unless it has this lock. Where locks don't work, it doesn't shorten any.
-    if cfg!(unix) && file.metadata()?.is_file() {
-        let is_purged = matches!(file.try_lock_shared(), Err(fs::TryLockError::WouldBlock));
-        if is_purged && platform::file::link_count(&file)? == 0 {
-            return Err(io::ErrorKind::NotFound.into());
-        }
-    }
-
     if read_ahead == ReadAhead::Off {
         page_cache::disable_read_ahead(&file);
     }

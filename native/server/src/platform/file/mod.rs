@@ -1,11 +1,13 @@
 //! Files and directories.
 
+mod lease;
 mod sync;
 #[cfg(unix)]
 mod unix;
 #[cfg(windows)]
 mod windows;
 
+pub use lease::is_only_user;
 pub use sync::SyncExt;
 #[cfg(unix)]
 pub use unix::*;
