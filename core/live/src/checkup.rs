@@ -35,6 +35,17 @@ pub struct Checkup {
     pub stalled_ms: Option<u64>,
     /// The time since it has seen a commit.
     pub idle_ms: Option<u64>,
+    /// It has too little of this for more data.
+    #[serde(default)]
+    pub short_of: Option<Resource>,
+}
+
+/// What a server can run out of.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Resource {
+    Disk,
+    Memory,
 }
 
 /// The state of a server's disks.

@@ -26,6 +26,7 @@ mod monitoring;
 mod owner;
 mod peers;
 mod ports;
+mod space;
 
 // For the program `zebu` and the fuzz targets. They can change in any release.
 #[doc(hidden)]

@@ -18,8 +18,8 @@ use imports::Imports;
 const ORDERS: [(&str, &str); 3] = [
     (
         "native/server/src",
-        "platform support config_file kerberos tls net metrics audit stream recording clients store peers context \
-         monitoring ports owner run embedded",
+        "platform support config_file kerberos tls net metrics audit stream recording clients store space peers \
+         context monitoring ports owner run embedded",
     ),
     (
         "web/model/src",

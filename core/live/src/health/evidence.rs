@@ -1,7 +1,7 @@
 //! Judges an ensemble by what was found out about its servers.
 
 use super::{Concern, Finding, Health, ServerHealth, StopVerdict, WriteState};
-use crate::checkup::{Checkup, Disk, Voters};
+use crate::checkup::{Checkup, Disk, Resource, Voters};
 use std::collections::BTreeMap;
 use zebu_protocol::collections::BTreeSet;
 use zebu_protocol::config::Ensemble;
@@ -23,6 +23,8 @@ pub struct Examined {
     pub sync_us: Option<u64>,
     /// The servers that are in sync with it, if it leads and tells that.
     pub learners: Option<Vec<ServerId>>,
+    /// It has too little of this for more data. It still counts for a quorum.
+    pub short_of: Option<Resource>,
 }
 
 /// What was found out about an ensemble.
@@ -75,6 +77,7 @@ impl From<&Checkup> for Examined {
             reaches: [tried(&checkup.reached, true), tried(&checkup.unreached, false)].concat().into_iter().collect(),
             sync_us: checkup.sync_us,
             learners: checkup.learners.clone(),
+            short_of: checkup.short_of,
         }
     }
 }
@@ -111,7 +114,13 @@ impl Evidence {
             let mut concerns = self.concerns(*id);
             concerns.extend(self.broken_links(*id, &self.counted(&self.voters(), Doubt::InFavour)));
             concerns.extend(self.other_voters(*id));
-            ServerHealth { server: *id, concerns, sync_us: examined.sync_us, verdict: self.can_stop(*id) }
+            ServerHealth {
+                server: *id,
+                concerns,
+                sync_us: examined.sync_us,
+                short_of: examined.short_of,
+                verdict: self.can_stop(*id),
+            }
         };
         Health {
             writes: self.writes(),
@@ -133,6 +142,11 @@ impl Evidence {
 
         let voters = self.voters();
         let is_unread = |id: &ServerId| self.concerns(*id).iter().any(|concern| !concern.is_fault());
+        let is_short = |id: &&ServerId| self.servers.get(id).is_some_and(|server| server.short_of.is_some());
+        if let Some(short) = self.leader().and(voters.iter().find(is_short)) {
+            return WriteState::NoRoom(*short);
+        }
+
         match self.leader() {
             None if voters.is_empty() || voters.iter().any(is_unread) && self.spare(Doubt::InFavour).is_some() => {
                 WriteState::Unknown

@@ -13,6 +13,7 @@ pub use concern::{Concern, Finding};
 pub use evidence::{Evidence, Examined};
 pub use verdict::{Answer, StopVerdict};
 
+use crate::checkup::Resource;
 use serde::{Deserialize, Serialize};
 use zebu_protocol::id::ServerId;
 
@@ -37,6 +38,8 @@ pub enum WriteState {
     Ready,
     /// They have been waiting for at least so many milliseconds.
     Wait(u64),
+    /// Those that add data are refused, because this voter is short of disk or memory.
+    NoRoom(ServerId),
     /// There is no leader with a quorum.
     Fail,
     /// None was seen, and not everything could be checked.
@@ -50,6 +53,9 @@ pub struct ServerHealth {
     pub concerns: Vec<Concern>,
     /// How long its last write took to reach the disk.
     pub sync_us: Option<u64>,
+    /// It has too little of this for more data.
+    #[serde(default)]
+    pub short_of: Option<Resource>,
     /// Whether it can be stopped.
     pub verdict: StopVerdict,
 }

@@ -127,3 +127,12 @@ fn a_silent_server_that_the_leader_has_dropped_is_no_spare() {
     assert_eq!([answers(&with(&[1, 2])), answers(&with(&[2]))], ["yuu", "ynn"]);
     assert_eq!(with(&[2]).health().spare_at_most, Some(0));
 }
+
+#[test]
+fn a_voter_without_room_stops_growth_but_counts_for_the_quorum() {
+    let mut evidence = zebu(members(3, ""));
+    evidence.servers.entry(ServerId(2)).or_default().short_of = Some(crate::checkup::Resource::Memory);
+
+    let health = evidence.health();
+    assert_eq!((health.writes, health.spare), (WriteState::NoRoom(ServerId(2)), Some(1)));
+}

@@ -6,6 +6,9 @@ use crate::support::memory_limit::usable_memory;
 use std::time::Duration;
 use zebu_protocol::wire::jute::MAX_FRAME;
 
+/// A lower `memoryLimitInKb` is probably in another unit. An idle server needs a good part of this.
+const MIN_SERVER_MEMORY_KB: i64 = 64 << 10;
+
 /// The limits for clients.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ClientLimits {
@@ -27,6 +30,8 @@ pub struct ClientLimits {
     pub max_handshakes: usize,
     /// `clientMemoryLimitInKb`, in bytes: the memory of all client connections. Apache's server has no such key.
     pub memory: usize,
+    /// `memoryLimitInKb`, in bytes: the memory of the whole server. Apache's server has no such key.
+    pub server_memory: usize,
     /// The rate limit for opening and resuming sessions.
     pub connects: TokenRules,
 }
@@ -59,6 +64,9 @@ pub fn limits(keys: &mut Keys<'_>, voters: usize) -> Result<ClientLimits, Config
     };
     let outstanding = count(keys, "globalOutstandingLimit", 1, 1000)?;
     let threshold = keys.number("largeRequestThreshold", -1..=i64::from(i32::MAX))?.unwrap_or(-1);
+    let server_memory = keys.number("memoryLimitInKb", MIN_SERVER_MEMORY_KB..=1 << 40)?;
+    let server_memory = server_memory.and_then(|kib| usize::try_from(kib << 10).ok()).unwrap_or(usize::MAX);
+
     Ok(ClientLimits {
         max_connections: count(keys, "maxCnxns", 0, 0)?,
         // As in Apache's server, the limit is shared by all voters except one.
@@ -72,10 +80,11 @@ pub fn limits(keys: &mut Keys<'_>, voters: usize) -> Result<ClientLimits, Config
             .number("netty.server.outstandingHandshake.limit", -1..=i64::from(i32::MAX))?
             .map_or(0, |most| usize::try_from(most).unwrap_or(0)),
         memory: match keys.number("clientMemoryLimitInKb", 0..=1 << 40)? {
-            None => (usable_memory() / 4).min(512 << 20),
+            None => (usable_memory().min(server_memory) / 4).min(512 << 20),
             Some(0) => usize::MAX,
             Some(kib) => usize::try_from(kib).unwrap_or(usize::MAX).saturating_mul(1024),
         },
+        server_memory,
         connects: tokens(keys)?,
     })
 }

@@ -11,6 +11,7 @@ use crate::kerberos::Acceptor;
 use crate::metrics::Metrics;
 use crate::net::refusals::Refusals;
 use crate::peers::election::LinkCheck;
+use crate::space::Space;
 use crate::store::backlog::DiskBacklog;
 use crate::store::disk_check::DiskCheck;
 use crate::store::journal_file::JournalFile;
@@ -87,6 +88,8 @@ pub struct ServerContext {
     pub owner: Arc<OwnerMailbox>,
     /// What the disk has not synced yet.
     pub disk: Arc<DiskBacklog>,
+    /// Whether the disks and the memory have room.
+    pub space: Arc<Space>,
     /// Checks the disks on request.
     pub disk_check: Arc<DiskCheck>,
     /// Checks the links to other servers on request. A standalone server has none.
@@ -132,6 +135,7 @@ impl ServerContext {
             owner: Arc::new(Mailbox::new()),
             disk_check: Arc::new(DiskCheck::new(snapshot_dir, log_dir, !cfg.standalone, disk.clone())),
             disk,
+            space: Arc::default(),
             link_check: OnceLock::new(),
             cut_links: Mutex::default(),
             checkup: tokio::sync::Mutex::default(),

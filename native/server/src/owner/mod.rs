@@ -1,6 +1,7 @@
 //! The owner thread runs the core's server. It takes a batch of inputs, steps the server with each, and then executes all
 //! resulting effects. No other thread uses the server.
 
+mod admission;
 mod busy_poll;
 mod counter_warnings;
 pub mod cut_links;
@@ -22,6 +23,7 @@ use crate::store::shared_tree::SharedTree;
 use crate::store::thread::Records;
 use crate::stream::Readers;
 use crate::support::mailbox::{OwnerMessage, Timer};
+use admission::Admission;
 use busy_poll::BusyPoll;
 use counter_warnings::CounterWarnings;
 use cut_links::CutLinks;
@@ -94,6 +96,7 @@ pub fn run(
         counter_warnings: CounterWarnings::default(),
         busy_poll: BusyPoll::new(context.cfg.busy_poll),
         snapshots: SnapshotSchedule::default(),
+        admission: Admission::default(),
         halted: None,
         stop_by: None,
     };
@@ -123,6 +126,7 @@ struct Owner<'a> {
     counter_warnings: CounterWarnings,
     busy_poll: BusyPoll,
     snapshots: SnapshotSchedule,
+    admission: Admission,
     halted: Option<HaltReason>,
     /// The latest time to stop, once a shutdown was requested.
     stop_by: Option<time::Instant>,
@@ -170,6 +174,7 @@ impl Owner<'_> {
         if self.stop_by.is_some() {
             self.messages.retain(|message| !is_client_request(message));
         }
+        self.admission.apply(&mut self.messages, &self.server, outputs);
 
         let now = context.clock.now();
         measure_inputs(&self.messages, waiting, &mut self.latency, &context.metrics);
@@ -195,6 +200,7 @@ impl Owner<'_> {
         let history = &self.server.peer().state().history;
         self.busy_poll.end_batch(self.server.peer().server_state(), history.after(history.committed()));
         self.readers.flush(&self.server, now.mono);
+        self.admission.end_batch(self.server.peer(), outputs);
 
         while let Some(request) = requests.pop().filter(|_| self.halted.is_none()) {
             match request {
@@ -203,7 +209,7 @@ impl Owner<'_> {
             }
         }
         if self.halted.is_none()
-            && let Some(job) = self.snapshots.next_job(context)
+            && let Some(job) = self.snapshots.next_job(context, self.admission.findings())
         {
             outputs.storage.snapshot(job);
         }

@@ -1,8 +1,10 @@
 //! Begins the snapshots that the core or an operator has asked for, one at a time, and repeats those that fail.
 //!
-//! A failure doesn't stop the server: its tree is intact, and the log is kept until a snapshot succeeds.
+//! The free disk space makes a snapshot earlier or later. A failure doesn't stop the server: its tree is intact, and
+//! the log is kept until a snapshot succeeds.
 
 use crate::context::ServerContext;
+use crate::space::{Findings, SnapshotAdvice};
 use crate::store::live_snapshot::LiveSnapshot;
 use crate::store::request::{SnapshotFailure, SnapshotReply};
 use crate::store::snapshot_thread::{SnapshotJob, Written};
@@ -10,11 +12,17 @@ use crate::support::files::FileError;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, TryRecvError, channel};
 use std::time::{Duration, Instant};
-use tracing::error;
+use tracing::{error, warn};
+use zebu_protocol::id::ClientConnId;
+use zebu_protocol::input::{Input, Submission};
+use zebu_protocol::server::ReadStore as _;
 
 /// The pause after the first failure. It doubles with each further one.
 const FIRST_PAUSE: Duration = Duration::from_secs(5);
 const MAX_PAUSE: Duration = Duration::from_secs(600);
+
+/// No client has this connection.
+const NO_CONNECTION: ClientConnId = ClientConnId(0);
 
 /// The owner thread's view of snapshots.
 #[derive(Debug, Default)]
@@ -25,6 +33,10 @@ pub struct SnapshotSchedule {
     running: Option<Running>,
     /// When the last one failed, and the pause after that.
     failed: Option<(Instant, Duration)>,
+    /// When it was last logged that a snapshot waits for room.
+    postponed: Option<Instant>,
+    /// The findings for which a transaction was last asked for.
+    filled_for: u64,
 }
 
 #[derive(Debug)]
@@ -45,12 +57,20 @@ impl SnapshotSchedule {
     }
 
     /// Returns the next job for the storage thread, if it is time for one. All effects must have been carried out.
-    pub fn next_job(&mut self, context: &ServerContext) -> Option<SnapshotJob> {
+    pub fn next_job(&mut self, context: &ServerContext, findings: &Findings) -> Option<SnapshotJob> {
         self.collect_result(context);
         context.last_snapshot.set_pending(self.is_due || self.running.is_some());
+        if self.running.is_some() {
+            return None;
+        }
+        if findings.advice == SnapshotAdvice::NoRoom {
+            answer(std::mem::take(&mut self.requests), &Err(SnapshotFailure::NoRoom));
+        }
 
-        let is_time = self.is_due && self.failed.is_none_or(|(at, pause)| at.elapsed() >= pause);
-        if self.running.is_some() || (!is_time && self.requests.is_empty()) {
+        let is_paused = self.failed.is_some_and(|(at, pause)| at.elapsed() < pause);
+        let is_early = !is_paused && self.is_early_one_due(context, findings);
+        let is_time = !is_paused && self.is_due && self.has_room(findings.advice);
+        if !is_early && !is_time && self.requests.is_empty() {
             return None;
         }
         // Without a leader, the tree may have transactions that will never be committed.
@@ -59,10 +79,42 @@ impl SnapshotSchedule {
             return None;
         }
 
+        if is_early {
+            context.space.count_early_snapshot();
+        }
         let (done, result) = channel();
         self.is_due = false;
         self.running = Some(Running { result, requests: std::mem::take(&mut self.requests) });
         Some(SnapshotJob { snapshot: LiveSnapshot::begin(&context.tree), done })
+    }
+
+    /// Two snapshots of one zxid count as one for a purge. So an idle server asks for a transaction first.
+    fn is_early_one_due(&mut self, context: &ServerContext, findings: &Findings) -> bool {
+        if findings.advice != SnapshotAdvice::Now {
+            return false;
+        }
+        let (last, _) = context.last_snapshot.get();
+        if findings.after_snapshot < last {
+            return false;
+        }
+
+        let is_new = context.tree.read(|state| state.tree.applied()) > last;
+        if !is_new && std::mem::replace(&mut self.filled_for, findings.number) != findings.number {
+            context.owner.push(Input::Submit { conn: NO_CONNECTION, request: Submission::filler() });
+        }
+        is_new
+    }
+
+    fn has_room(&mut self, advice: SnapshotAdvice) -> bool {
+        let has_room = matches!(advice, SnapshotAdvice::WhenDue | SnapshotAdvice::Now);
+        if !has_room && self.postponed.is_none_or(|at| at.elapsed() >= MAX_PAUSE) {
+            self.postponed = Some(Instant::now());
+            warn!(
+                "a snapshot is due, but waits until the disk of dataDir has more room. Meanwhile the log grows, and a \
+                 restart takes longer. Enlarge the disk, free some space or delete znodes"
+            );
+        }
+        has_room
     }
 
     fn collect_result(&mut self, context: &ServerContext) {
@@ -72,7 +124,9 @@ impl SnapshotSchedule {
             Some(Ok(result)) => result.map_err(|error| SnapshotFailure::File(Arc::new(error))),
         };
 
-        let pause = self.failed.map_or(FIRST_PAUSE, |(_, pause)| MAX_PAUSE.min(2 * pause));
+        // The findings say when there is room again.
+        let was_full = matches!(&result, Err(SnapshotFailure::File(failure)) if failure.is_full());
+        let pause = self.failed.filter(|_| !was_full).map_or(FIRST_PAUSE, |(_, pause)| MAX_PAUSE.min(2 * pause));
         match &result {
             Ok(written) => context.last_snapshot.written(written.zxid),
             Err(SnapshotFailure::File(failure)) => error!(
@@ -80,9 +134,10 @@ impl SnapshotSchedule {
                  restart takes longer",
                 pause.as_secs()
             ),
-            Err(SnapshotFailure::Cancelled | SnapshotFailure::NoLeader) => {}
+            Err(SnapshotFailure::Cancelled | SnapshotFailure::NoLeader | SnapshotFailure::NoRoom) => {}
         }
 
+        context.space.measure_soon();
         self.is_due |= result.is_err();
         self.failed = result.is_err().then(|| (Instant::now(), pause));
         self.running.take().into_iter().for_each(|running| answer(running.requests, &result));

@@ -18,11 +18,11 @@ use crate::owner::cut_links::CutLinks;
 use crate::owner::{self, Outputs};
 use crate::ports::client_port::port::ClientPort;
 use crate::ports::observer_port;
+use crate::space::{self, Monitor, Watched};
 use crate::store::damaged_recovery::recover_in_ensemble;
 use crate::store::dir::Dirs;
 use crate::store::lineage::{self, LineageWriter};
 use crate::store::members::MemberStore;
-use crate::store::purge::Autopurge;
 use crate::store::recovery::{RecoveryError, ServerMode, recover, trust_empty};
 use crate::store::settings::Settings;
 use crate::store::snapshots::LastSnapshot;
@@ -31,6 +31,7 @@ use crate::store::unused_dir::undo_time_alone;
 use crate::stream::Readers;
 use crate::support::entropy;
 use crate::support::files::FileError;
+use crate::support::memory_limit;
 use crate::support::task;
 use crate::tls::PortTls;
 use listeners::{choose_client_ports, open_client_ports, open_peer_ports};
@@ -67,6 +68,7 @@ pub struct Prepared {
 impl Prepared {
     /// Recovers the data and opens the ports. This blocks, so it must not be called from an asynchronous task.
     pub fn new(mut cfg: ZooCfg, findings: &[Finding], kerberos: Option<Acceptor>) -> Result<Prepared, ServeError> {
+        memory_limit::lower_to(cfg.limits.server_memory);
         announce(&cfg, findings);
         let mut audit = cfg.audit.as_ref().map(ServerAudit::open).transpose().map_err(ServeError::Audit)?;
         let descriptors = Descriptors::reserve();
@@ -136,6 +138,7 @@ impl Prepared {
     pub fn run_until(self, stop: oneshot::Receiver<()>) -> Result<(), ServeError> {
         let context = self.context();
         self.start_tasks();
+        let _monitor = self.watch_space()?;
 
         let (readers, subscriptions) = Readers::new();
         for port in self.metrics_ports {
@@ -178,11 +181,20 @@ impl Prepared {
         // On a thread of the peers, so that busy clients can't delay it and let sessions expire.
         self.peers.spawn(task::boxed(tasks::report_touched(context.clone())));
         self.clients.spawn(task::boxed(tasks::store_journal_regularly(context.clone())));
+    }
 
-        if let Some(interval) = context.cfg.storage.purge_interval {
-            self.clients
-                .spawn(task::boxed(tasks::purge_regularly(Autopurge::new(&self.dirs, &context.cfg.storage), interval)));
-        }
+    fn watch_space(&self) -> io::Result<Monitor> {
+        let context = self.context();
+        let (serving, owner) = (context.clone(), context.owner.clone());
+        let watched = Watched {
+            id: context.cfg.id,
+            space: context.space.clone(),
+            tree: context.tree.clone(),
+            backlog: context.disk.clone(),
+            is_serving: Box::new(move || serving.serving().is_some()),
+            wake_owner: Box::new(move || owner.push(Input::Tick)),
+        };
+        Monitor::start(&self.dirs, &context.cfg.storage, watched)
     }
 }
 
@@ -265,9 +277,7 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), Serve
     let open = if joins_others { Dirs::open_for_member } else { Dirs::open };
     let dirs = open(&cfg.data_dir, &cfg.data_log_dir, cfg.id)?;
     // The recovery writes too. Otherwise a server with a full disk would never get as far as its first purge.
-    if cfg.storage.purge_interval.is_some()
-        && let Err(error) = Autopurge::new(&dirs, &cfg.storage).make_room()
-    {
+    if let Err(error) = space::purge_if_short(&dirs, &cfg.storage) {
         warn!("autopurge failed: {error}; trying again after the start");
     }
     if cfg.storage.trust_empty {
@@ -315,7 +325,8 @@ fn start_storage(context: &ServerContext, dirs: &Dirs, membership: Option<Member
         markers: dirs.pending_markers(),
         compression: cfg.storage.compression,
         pre_alloc: cfg.storage.pre_alloc,
-        log_limit: cfg.storage.log_limit,
+        log_limit: space::log_file_limit(&dirs.logs, cfg.storage.log_limit),
+        log_reserve: space::log_reserve(&dirs.snapshots),
         force_sync: cfg.storage.force_sync,
         fsync_warning: cfg.storage.fsync_warning,
         metrics: context.metrics.clone(),

@@ -3,17 +3,13 @@
 use crate::config_file::reachable_lines;
 use crate::context::ServerContext;
 use crate::store::hosts_file;
-use crate::store::purge::Autopurge;
 use crate::support::files::FileError;
 use crate::support::memory_limit::return_free_memory;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::Instant;
 use tracing::warn;
 use zebu_protocol::input::Input;
-
-/// The time between two looks at the free space.
-const SPACE_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The longest time until an incident is stored, and until the load is.
 const JOURNAL_DELAY: Duration = Duration::from_secs(1);
@@ -40,28 +36,6 @@ pub async fn relieve_memory(context: Arc<ServerContext>) {
         interval.tick().await;
         context.conns.relieve();
         return_free_memory();
-    }
-}
-
-/// Purges at the start and then at intervals, and earlier if a disk is nearly full.
-pub async fn purge_regularly(mut autopurge: Autopurge, every: Duration) {
-    let mut due = Instant::now();
-    loop {
-        let is_due = due <= Instant::now();
-        if is_due {
-            due = Instant::now() + every;
-        }
-
-        let purging = tokio::task::spawn_blocking(move || {
-            if let Err(e) = if is_due { autopurge.run() } else { autopurge.make_room() } {
-                warn!("autopurge failed: {e}; trying again later");
-            }
-            autopurge
-        });
-        // A panic there has already been logged.
-        let Ok(returned) = purging.await else { return };
-        autopurge = returned;
-        sleep_until(due.min(Instant::now() + SPACE_CHECK_INTERVAL)).await;
     }
 }
 

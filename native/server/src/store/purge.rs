@@ -1,9 +1,7 @@
 //! Removes old snapshots and logs (`autopurge`).
 
-use super::dir::Dirs;
 use super::snapshots;
-use crate::config_file::StorageCfg;
-use crate::platform::file::{SyncExt as _, free_space, is_only_user, link_count};
+use crate::platform::file::{SyncExt as _, is_only_user, link_count};
 use crate::support::files::{self, FileError};
 use std::fs::File;
 use std::io;
@@ -12,9 +10,6 @@ use tracing::{debug, info};
 
 /// How many bytes of a large file are freed between two syncs.
 const FREED_AT_ONCE: u64 = 16 << 20;
-
-/// With less free space, a server always purges. It can write this much between two looks at the disk.
-const LEAST_ROOM: u64 = 256 << 20;
 
 /// The files that may be removed: logs first, each kind in ascending order. The newest `retain` snapshots that seem valid
 /// stay, and every log that may hold a transaction after the oldest of them. Invalid snapshots do not count towards
@@ -78,43 +73,6 @@ fn free_in_steps(file: &File, path: &Path) -> io::Result<u64> {
         file.fsync()?;
     }
     Ok(steps)
-}
-
-/// The purging of a running server.
-#[derive(Debug)]
-pub(crate) struct Autopurge {
-    snapshot_dir: PathBuf,
-    log_dir: PathBuf,
-    retain: usize,
-    pre_alloc: u64,
-    /// The newest snapshot at the last purge for space. Only a newer one makes more files old.
-    purged_at: Option<PathBuf>,
-}
-
-impl Autopurge {
-    pub fn new(dirs: &Dirs, cfg: &StorageCfg) -> Autopurge {
-        let (snapshot_dir, log_dir) = (dirs.snapshots.clone(), dirs.logs.clone());
-        Autopurge { snapshot_dir, log_dir, retain: cfg.snap_retain, pre_alloc: cfg.pre_alloc, purged_at: None }
-    }
-
-    /// Purges now.
-    pub fn run(&self) -> Result<(), FileError> {
-        purge(&self.snapshot_dir, &self.log_dir, self.retain)
-    }
-
-    /// Purges if a disk has no room for two more snapshots and log files.
-    pub fn make_room(&mut self) -> Result<(), FileError> {
-        let Some((.., newest)) = files::snapshots(&self.snapshot_dir)?.pop() else { return Ok(()) };
-        // A leader's state may replace the file meanwhile.
-        let needed = 2 * (newest.metadata().map_or(0, |file| file.len()) + self.pre_alloc);
-        let is_short = |dir: &PathBuf| free_space(dir).is_ok_and(|free| free < needed.max(LEAST_ROOM));
-        if self.purged_at.as_ref() == Some(&newest) || ![&self.snapshot_dir, &self.log_dir].into_iter().any(is_short) {
-            return Ok(());
-        }
-
-        self.purged_at = Some(newest);
-        self.run()
-    }
 }
 
 #[cfg(all(test, target_os = "linux"))]

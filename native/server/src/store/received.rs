@@ -37,7 +37,7 @@ impl Receiving {
         let (file, (parts, mut queue)) = (path.clone(), channel::<Option<Bytes>>(PARTS));
 
         let writer = tokio::task::spawn_blocking(move || {
-            snapshots::create(&file, compression, |out| {
+            snapshots::create(&file, compression, 0, |out| {
                 let (mut frame, header) = SnapshotFrame::begin();
                 out.write_all(&header)?;
                 while let Some(part) = queue.blocking_recv().ok_or(io::ErrorKind::UnexpectedEof)? {

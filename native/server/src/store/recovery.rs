@@ -5,7 +5,7 @@ use super::dir::Dirs;
 use super::dir_marker::MismatchedDirs;
 use super::epochs::{self, EpochError};
 use super::log_index::{self, LogIndex};
-use super::log_source::FileSource;
+use super::log_source::{self, FileSource};
 use super::snapshots::{self, SnapshotsError};
 use super::{install, log, pipeline, replaced_files};
 use crate::metrics::Metrics;

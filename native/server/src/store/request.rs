@@ -32,6 +32,9 @@ pub enum SnapshotFailure {
     /// The server had something else to do.
     #[error("the server is busy, is stopping, or has replaced its data; try again")]
     Cancelled,
+    /// It would take the log's reserve.
+    #[error("the disk of dataDir has no room for a snapshot; free some space, or download the snapshot instead")]
+    NoRoom,
     /// The file can't be written.
     #[error(transparent)]
     File(Arc<FileError>),

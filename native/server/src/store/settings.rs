@@ -26,6 +26,8 @@ pub struct Settings {
     pub pre_alloc: u64,
     /// `txnLogSizeLimitInKb` in bytes; 0 for no limit.
     pub log_limit: u64,
+    /// The free space that a snapshot leaves on its disk.
+    pub log_reserve: u64,
     /// Whether writes are synced (`forceSync`).
     pub force_sync: bool,
     /// Slower syncs are logged.

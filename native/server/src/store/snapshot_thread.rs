@@ -46,12 +46,12 @@ impl SnapshotThread {
     pub fn start(job: SnapshotJob, settings: &Settings, deliver: Arc<Deliver>) -> SnapshotThread {
         let (upto, compression, metrics) = (job.snapshot.zxid(), settings.compression, settings.metrics.clone());
         let path = settings.snapshot_dir.join(names::snapshot(upto, compression));
-        let cancelled = Arc::new(AtomicBool::new(false));
+        let (cancelled, reserve) = (Arc::new(AtomicBool::new(false)), settings.log_reserve);
 
         let is_cancelled = cancelled.clone();
         let thread = std::thread::Builder::new().name("zebu-snapshot".into()).spawn(move || {
             let (begun, znodes) = (Instant::now(), job.snapshot.znodes());
-            let result = write(job.snapshot, &path, compression, &is_cancelled);
+            let result = write(job.snapshot, &path, compression, reserve, &is_cancelled);
             if is_cancelled.load(Relaxed) {
                 return;
             }
@@ -83,10 +83,11 @@ fn write(
     snapshot: LiveSnapshot,
     path: &Path,
     compression: Compression,
+    reserve: u64,
     cancelled: &AtomicBool,
 ) -> Result<Written, FileError> {
     let zxid = snapshot.zxid();
-    let size = snapshots::create(path, compression, |out| {
+    let size = snapshots::create(path, compression, reserve, |out| {
         snapshot.write_file(None, |piece| {
             if cancelled.load(Relaxed) { Err(io::ErrorKind::Interrupted.into()) } else { out.write_all(&piece) }
         })

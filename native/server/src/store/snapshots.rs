@@ -5,6 +5,7 @@ use super::log_file::LogFile;
 use super::pipeline;
 use super::write_buffer::WriteBuffer;
 use crate::metrics::report::Report;
+use crate::platform::file::free_space;
 use crate::support::files::{self, AT_ONCE, FileError, ReadAhead};
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -254,12 +255,12 @@ pub(super) fn load(
 
 /// Writes `snapshot.<applied>` atomically and durably.
 pub fn write(dir: &Path, tree: &Tree, compression: Compression) -> Result<(), FileError> {
-    write_as(&dir.join(names::snapshot(tree.applied(), compression)), tree, compression)
+    write_as(&dir.join(names::snapshot(tree.applied(), compression)), tree, compression, 0)
 }
 
-/// Like [`write`], with any name.
-pub fn write_as(path: &Path, tree: &Tree, compression: Compression) -> Result<(), FileError> {
-    create(path, compression, |out| write_tree(tree, out)).map(drop)
+/// Like [`write`], with any name. It fails rather than leave less than `reserve` bytes free.
+pub fn write_as(path: &Path, tree: &Tree, compression: Compression, reserve: u64) -> Result<(), FileError> {
+    create(path, compression, reserve, |out| write_tree(tree, out)).map(drop)
 }
 
 /// Writes the snapshot file of a tree that nobody changes.
@@ -276,13 +277,16 @@ pub fn write_tree(tree: &Tree, out: &mut dyn Write) -> io::Result<()> {
 /// Writes a snapshot file with a body that the leader sent, atomically and durably.
 pub fn write_around(path: &Path, body: &[u8], compression: Compression) -> Result<(), FileError> {
     let (before, after) = SnapshotWriter::frame(body, None);
-    create(path, compression, |out| [&before, body, &after].iter().try_for_each(|part| out.write_all(part))).map(drop)
+    create(path, compression, 0, |out| [&before, body, &after].iter().try_for_each(|part| out.write_all(part)))
+        .map(drop)
 }
 
-/// Writes a file that gets its name only when it is complete and durable. Returns its size.
+/// Writes a file that gets its name only when it is complete and durable. Returns its size. It fails rather than leave
+/// less than `reserve` bytes free.
 pub(super) fn create(
     path: &Path,
     compression: Compression,
+    reserve: u64,
     fill: impl FnOnce(&mut dyn Write) -> io::Result<()>,
 ) -> Result<u64, FileError> {
     let beside = files::beside(path);
@@ -291,12 +295,13 @@ pub(super) fn create(
     let file = WriteBuffer::new(WRITE_SIZE).and_then(|buffer| LogFile::create(&beside, true, buffer));
     let file = file.map_err(FileError::new("can't create", &beside))?;
 
-    let written = Compressor::new(GrowingFile(file), compression).and_then(|mut out| {
-        fill(&mut out)?;
-        let GrowingFile(file) = out.finish()?;
-        let size = file.len();
-        file.end().map(|()| size)
-    });
+    let written = Compressor::new(GrowingFile { file, dir: files::folder_of(path), reserve, checked: 0 }, compression)
+        .and_then(|mut out| {
+            fill(&mut out)?;
+            let GrowingFile { file, .. } = out.finish()?;
+            let size = file.len();
+            file.end().map(|()| size)
+        });
     match written {
         Ok(_) => files::rename(&beside, path)?,
         // The log may need the space.
@@ -306,11 +311,36 @@ pub(super) fn create(
 }
 
 /// A file that is being written.
-struct GrowingFile(LogFile);
+struct GrowingFile<'a> {
+    file: LogFile,
+    dir: &'a Path,
+    reserve: u64,
+    /// The length up to which it is known to leave the reserve free.
+    checked: u64,
+}
 
-impl Write for GrowingFile {
+impl GrowingFile<'_> {
+    /// The log grows meanwhile, so the free space is measured again for each write.
+    fn check_room(&mut self, more: u64) -> io::Result<()> {
+        let length = self.file.len() + more;
+        if self.reserve == 0 || length <= self.checked {
+            return Ok(());
+        }
+
+        let unwritten = self.file.len() % WRITE_SIZE as u64 + more;
+        let Some(room) = free_space(self.dir)?.checked_sub(self.reserve + unwritten) else {
+            let why = format!("the last {} MiB of the disk are reserved for the log", self.reserve >> 20);
+            return Err(io::Error::new(io::ErrorKind::StorageFull, why));
+        };
+        self.checked = length + room.min(WRITE_SIZE as u64);
+        Ok(())
+    }
+}
+
+impl Write for GrowingFile<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.append(bytes)?;
+        self.check_room(bytes.len() as u64)?;
+        self.file.append(bytes)?;
         Ok(bytes.len())
     }
 

@@ -2,15 +2,24 @@
 
 use crate::platform::{cgroup, usage};
 use std::sync::LazyLock;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
-/// The machine's memory in bytes, or the lowest limit of this process's cgroups if that is less. It is read once.
-/// `usize::MAX` if neither is known.
+/// The lowest `memoryLimitInKb` of the servers in this process, in bytes.
+static CONFIGURED: AtomicUsize = AtomicUsize::new(usize::MAX);
+
+/// Sets a limit for the whole process, unless it has a lower one.
+pub fn lower_to(bytes: usize) {
+    CONFIGURED.fetch_min(bytes, Relaxed);
+}
+
+/// The least of the machine's memory, the limits of this process's cgroups, and the configured limit, in bytes. The
+/// system is asked once. `usize::MAX` if none is known.
 pub fn usable_memory() -> usize {
     static BYTES: LazyLock<usize> = LazyLock::new(|| {
         let limits = usage::total_memory().into_iter().chain(cgroup::memory_limit());
         limits.min().and_then(|bytes| bytes.try_into().ok()).unwrap_or(usize::MAX)
     });
-    *BYTES
+    CONFIGURED.load(Relaxed).min(*BYTES)
 }
 
 /// Lets the allocator give back memory that has been free for a second. It only does that when it frees a whole page,

@@ -6,6 +6,7 @@ use crate::texts::{Key, Texts, capital};
 use zebu_core::id::ServerId;
 use zebu_core::stream::{Mirror, Presence};
 use zebu_core::typed::view::{DisplayState, ServerView, WorldView};
+use zebu_live::checkup::Resource;
 use zebu_live::health::{Answer, Concern, Finding, Health, ServerHealth, StopVerdict, WriteState};
 
 /// A disk that takes so many microseconds for a write stands out.
@@ -39,6 +40,7 @@ pub fn headline(t: &Texts, health: &Health) -> (Tone, String) {
         WriteState::Succeed => (Tone::Good, t.t(Key::HealthWritesSucceed)),
         WriteState::Ready => (Tone::Good, t.t(Key::HealthWritesReady)),
         WriteState::Unknown => (Tone::Unknown, t.t(Key::HealthWritesUnknown)),
+        WriteState::NoRoom(id) => return (Tone::Bad, t.fill(Key::HealthWritesNoRoom, &[("id", &id)])),
         WriteState::Fail => return (Tone::Bad, t.t(Key::HealthWritesFail)),
         WriteState::Wait(ms) => return (Tone::Bad, t.fill(Key::HealthWritesWait, &[("time", &length(t, ms))])),
     };
@@ -90,11 +92,16 @@ fn card(t: &Texts, mirror: &Mirror, server: &ServerView, health: Option<&ServerH
     let is_slow = waited_ms.is_some() || sync_us >= Some(SLOW_SYNC_US);
     let sync = waited_ms.map(|ms| format!("≥ {}", length(t, ms))).or(sync_us.map(|us| t.duration(us)));
 
+    let shortage = health.and_then(|health| health.short_of).map(|resource| match resource {
+        Resource::Disk => t.fill(Key::ConcernShortOfDisk, &[("id", &id)]),
+        Resource::Memory => t.fill(Key::ConcernShortOfMemory, &[("id", &id)]),
+    });
+
     let tone = match presence {
         Presence::Unknown(_) => Tone::Unknown,
         Presence::Down => Tone::Bad,
         _ if !server.serving || server.paused || concerns.iter().any(is_grave) => Tone::Bad,
-        _ if lags || is_slow || concerns.iter().any(Concern::is_fault) => Tone::Weak,
+        _ if lags || is_slow || shortage.is_some() || concerns.iter().any(Concern::is_fault) => Tone::Weak,
         Presence::Streamed | Presence::Sampled => Tone::Good,
     };
     Card {
@@ -109,7 +116,7 @@ fn card(t: &Texts, mirror: &Mirror, server: &ServerView, health: Option<&ServerH
             (Key::HealthSync, sync, is_slow),
             (Key::HealthClients, sample.map(|sample| sample.connections.to_string()), false),
         ],
-        remarks: remarks(t, mirror, id, concerns),
+        remarks: shortage.into_iter().chain(remarks(t, mirror, id, concerns)).collect(),
         can_stop: health.filter(|_| presence != Presence::Down).map(|health| health.verdict.answer()),
     }
 }
@@ -199,6 +206,7 @@ mod tests {
             (said(WriteState::Ready, Some(0), Some(0)), Tone::Weak, "One more failure can stop them."),
             (said(WriteState::Succeed, Some(0), Some(1)), Tone::Unknown, "but not everything can be checked."),
             (said(WriteState::Wait(4000), Some(1), Some(1)), Tone::Bad, "for at least 4.0 s."),
+            (said(WriteState::NoRoom(ServerId(2)), Some(1), Some(1)), Tone::Bad, "Reads and deletes go on."),
             (said(WriteState::Fail, None, None), Tone::Bad, "no leader has a working quorum."),
         ] {
             assert!(found.0 == tone && found.1.ends_with(ending), "{found:?}");

@@ -8,6 +8,7 @@ use crate::audit::AuditResult;
 use crate::config_file::{Admin, RestorePolicy};
 use crate::context::{OwnerRequest, ServerContext};
 use crate::platform::file::free_space;
+use crate::space::log_reserve;
 use crate::store::backup::{Backup, unpacks_beyond};
 use crate::store::request::{RestoreRefusal, StagedBackup, StoreRequest, is_empty, restored_zxid};
 use crate::store::snapshots::{self, Unusable};
@@ -241,7 +242,7 @@ impl Restores {
             tree.install_config(members.text().into(), members.version(), crate::support::clock::wall_millis());
         }
         let file = self.dir.join(STAGED);
-        snapshots::write_as(&file, &tree, Compression::None)?;
+        snapshots::write_as(&file, &tree, Compression::None, log_reserve(&self.dir))?;
         Ok(StagedBackup { tree, file, accepted: backup.accepted_epoch(), config_version: members.version(), overwrite })
     }
 

@@ -68,7 +68,7 @@ impl ServerContext {
 
 impl Scan {
     fn of(file: &Path, path: &str, shown: Shown, upto: Zxid) -> Result<Scan, FileError> {
-        let (mut scan, mut records) = (Scan::default(), source::scan(file, ReadAhead::Off)?);
+        let (mut scan, mut records) = (Scan::default(), log_source::scan(file, ReadAhead::Off)?);
         while let Some(record) = records.next_record()?.filter(|record| record.zxid <= upto) {
             scan.bytes = record.end;
             scan.span.get_or_insert((record.zxid, record.zxid)).1 = record.zxid;

@@ -55,6 +55,7 @@ impl ServerContext {
             learners,
             stalled_ms: stalled.map(millis),
             idle_ms: idle.map(millis),
+            short_of: self.space.short_of(),
         }
     }
 

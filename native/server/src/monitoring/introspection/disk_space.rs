@@ -24,6 +24,8 @@ struct Space {
 
 /// Adds the values that the system provides in time.
 pub(super) async fn write_to(context: &Arc<ServerContext>, out: &mut Report) {
+    context.space.write_to(out);
+
     let measuring = SPACE.run(context, |context| {
         [("datadir", measure(&context.cfg.data_dir)), ("logdir", measure(&context.cfg.data_log_dir))]
     });

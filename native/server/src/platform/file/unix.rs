@@ -90,6 +90,11 @@ pub fn used_space(metadata: &Metadata) -> u64 {
     metadata.blocks() * 512
 }
 
+/// The bytes that become free when this name of a file is removed.
+pub fn space_freed_by_removal(metadata: &Metadata) -> u64 {
+    if metadata.nlink() == 1 { used_space(metadata) } else { 0 }
+}
+
 /// The bytes that this user can still write to the disk of `dir`.
 pub fn free_space(dir: &Path) -> io::Result<u64> {
     let disk = nix::sys::statvfs::statvfs(dir)?;

@@ -121,6 +121,11 @@ pub fn used_space(metadata: &Metadata) -> u64 {
     metadata.len()
 }
 
+/// The bytes that become free when a file is removed. Its other names are unknown here.
+pub fn space_freed_by_removal(metadata: &Metadata) -> u64 {
+    used_space(metadata)
+}
+
 /// The bytes that this user can still write to the disk of `dir`.
 pub fn free_space(dir: &Path) -> io::Result<u64> {
     fs4::available_space(dir)

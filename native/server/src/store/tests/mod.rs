@@ -111,6 +111,7 @@ impl Disk {
     fn settings(&self) -> Settings {
         let backlog = Arc::new(super::backlog::DiskBacklog::new(Duration::from_secs(60)));
         Settings {
+            log_reserve: 0,
             snapshot_dir: self.dir(),
             log_dir: self.dir(),
             markers: None,

@@ -1,0 +1,95 @@
+//! Decides whether a write needs room that a [`Restriction`] doesn't give.
+
+use crate::space::Restriction;
+use bytes::Bytes;
+use zebu_protocol::tree::Tree;
+use zebu_protocol::wire::client::Request;
+use zebu_protocol::wire::op::{CreateMode, OpCode};
+use zebu_protocol::wire::record::Acl;
+use zebu_protocol::wire::txn::{Txn, TxnBody};
+
+/// A new ACL may have this many bytes. An operator may need one to delete znodes, or to lock a client out.
+const SMALL_ACL: usize = 256;
+
+/// Whether a client's write is forbidden. The core refuses one that can't be decoded.
+pub(super) fn forbids_request(restriction: Restriction, tree: &Tree, op: OpCode, body: &Bytes) -> bool {
+    Request::decode(op, body.clone()).is_ok_and(|request| Rule { restriction, tree }.forbids(&request))
+}
+
+/// Whether a leader has proposed such a write.
+pub(super) fn forbids_proposal(restriction: Restriction, tree: &Tree, txn: &Bytes) -> bool {
+    Txn::decode(txn.clone()).is_ok_and(|txn| Rule { restriction, tree }.forbids_txn(&txn.body))
+}
+
+struct Rule<'a> {
+    restriction: Restriction,
+    tree: &'a Tree,
+}
+
+impl Rule<'_> {
+    fn forbids(&self, request: &Request) -> bool {
+        match request {
+            Request::Create { path, data, acl, flags, .. } | Request::CreateTtl { path, data, acl, flags, .. } => {
+                let is_sequential = CreateMode::from_flags(*flags).is_some_and(CreateMode::is_sequential);
+                is_sequential || self.forbids_create(path, data.as_ref()) || self.forbids_acl(acl)
+            }
+            Request::SetData { path, data, .. } => self.forbids_update(path, data.as_ref()),
+            Request::SetAcl { acl, .. } => self.forbids_acl(acl),
+            Request::Multi { ops } => ops.iter().any(|op| self.forbids(op)),
+            Request::Delete { .. }
+            | Request::Check { .. }
+            | Request::Reconfig { .. }
+            | Request::CloseSession
+            | Request::Sync { .. }
+            | Request::Exists { .. }
+            | Request::GetData { .. }
+            | Request::GetAcl { .. }
+            | Request::GetChildren { .. }
+            | Request::GetChildren2 { .. }
+            | Request::GetEphemerals { .. }
+            | Request::GetAllChildrenNumber { .. }
+            | Request::MultiRead { .. }
+            | Request::SetWatches { .. }
+            | Request::SetWatches2(_)
+            | Request::AddWatch { .. }
+            | Request::CheckWatches { .. }
+            | Request::RemoveWatches { .. }
+            | Request::Auth { .. }
+            | Request::Sasl { .. }
+            | Request::WhoAmI
+            | Request::Ping => false,
+        }
+    }
+
+    fn forbids_txn(&self, txn: &TxnBody) -> bool {
+        match txn {
+            TxnBody::Create { path, data, .. }
+            | TxnBody::CreateContainer { path, data, .. }
+            | TxnBody::CreateTtl { path, data, .. } => self.forbids_create(path, data.as_ref()),
+            TxnBody::SetData { reconfig, path, data, .. } => !reconfig && self.forbids_update(path, data.as_ref()),
+            TxnBody::SetAcl { acl, .. } => self.forbids_acl(acl),
+            TxnBody::Multi { txns } => txns.iter().any(|txn| self.forbids_txn(txn)),
+            TxnBody::Delete { .. }
+            | TxnBody::Check { .. }
+            | TxnBody::CreateSession { .. }
+            | TxnBody::CloseSession { .. }
+            | TxnBody::Error { .. } => false,
+        }
+    }
+
+    /// Applications create their parents at each start, and expect the error that they exist. The znode may be deleted
+    /// just before, so the create must fit into its place.
+    fn forbids_create(&self, path: &str, data: Option<&Bytes>) -> bool {
+        !self.tree.exists(path) || (data.is_some_and(|data| !data.is_empty()) && self.forbids_update(path, data))
+    }
+
+    fn forbids_update(&self, path: &str, data: Option<&Bytes>) -> bool {
+        let new = data.map_or(0, Bytes::len);
+        !self.restriction.allows_update(self.tree.get(path).map_or(0, |node| node.data_len()), new)
+    }
+
+    fn forbids_acl(&self, acl: &[Acl]) -> bool {
+        let bytes = || acl.iter().map(|entry| size_of::<Acl>() + entry.id.id.len()).sum::<usize>();
+        self.tree.acls().find(acl).is_none() && bytes() > SMALL_ACL
+    }
+}

@@ -1,0 +1,110 @@
+//! Refuses the writes for which a server has no room, before the core sees them.
+//!
+//! Each server refuses those of its own clients, so a client that tries again and again doesn't fill the log. The leader
+//! also refuses what is forwarded to it, which matters for the clients of Apache's servers.
+
+mod apache_leader;
+mod growth;
+mod reports;
+
+use super::Outputs;
+use crate::context::OwnerRequest;
+use crate::space::{Findings, Restriction, Shortage};
+use crate::store::shared_tree::SharedTree;
+use crate::support::mailbox::{OwnerMessage, packet_weight};
+use apache_leader::ApacheLeader;
+use reports::Reports;
+use zebu_protocol::input::{Input, Submission};
+use zebu_protocol::server::{ReadStore as _, Server};
+use zebu_protocol::wire::op::OpCode;
+use zebu_protocol::wire::peer::{Forwarded, PeerMsg};
+use zebu_protocol::zab::Peer;
+
+/// About the most memory that a small write adds in addition to its own bytes.
+const WRITE_OVERHEAD: usize = 512;
+
+type Batch = Vec<OwnerMessage<OwnerRequest>>;
+
+/// The owner thread's view of the space on all voters.
+#[derive(Debug, Default)]
+pub struct Admission {
+    findings: Findings,
+    in_force: Option<Shortage>,
+    /// The bytes of the writes in the last batch.
+    taken: usize,
+    reports: Reports,
+    apache_leader: ApacheLeader,
+}
+
+impl Admission {
+    /// The last findings about this server.
+    pub fn findings(&self) -> &Findings {
+        &self.findings
+    }
+
+    /// Replaces the writes of a batch that are refused, and takes out what the core must not see.
+    pub fn apply(&mut self, batch: &mut Batch, server: &Server<SharedTree>, outputs: &Outputs) {
+        let context = &outputs.context;
+        self.reports.receive(batch);
+        self.update(server.peer(), outputs);
+
+        let own = self.findings.shortage().map(|(restriction, _)| restriction);
+        self.apache_leader.apply(batch, own, server, outputs);
+        if let Some(Shortage { restriction, .. }) = self.in_force {
+            let refused = batch.iter_mut().map(|message| u64::from(refuse(message, restriction, &context.tree)));
+            context.space.count_refused(refused.sum());
+        }
+
+        self.taken = batch.iter().map(weight).sum();
+    }
+
+    /// To be called when the effects of the batch are carried out. It may wait briefly for a measurement.
+    pub fn end_batch(&mut self, peer: &Peer, outputs: &Outputs) {
+        self.findings = outputs.context.space.take(std::mem::take(&mut self.taken) as u64);
+        self.update(peer, outputs);
+    }
+
+    fn update(&mut self, peer: &Peer, outputs: &Outputs) {
+        let server = outputs.context.cfg.id;
+        let own = self.findings.shortage().map(|(restriction, resource)| Shortage { restriction, resource, server });
+        let in_force = self.reports.exchange(own, peer, outputs.quorum.as_ref());
+
+        if std::mem::replace(&mut self.in_force, in_force) != in_force {
+            outputs.context.space.set_in_force(in_force);
+        }
+    }
+}
+
+/// Replaces a write that `restriction` forbids by one that fails. Returns whether it has.
+fn refuse(message: &mut OwnerMessage<OwnerRequest>, restriction: Restriction, tree: &SharedTree) -> bool {
+    let OwnerMessage::Input(input) = message else { return false };
+    let is_forbidden = |op, body| tree.read(|state| growth::forbids_request(restriction, &state.tree, op, body));
+
+    match input {
+        Input::Submit { request, .. } => match &*request {
+            Submission::Write { session, xid, op, body, .. } if is_forbidden(*op, body) => {
+                *request = Submission::refused(*session, *xid);
+                true
+            }
+            _ => false,
+        },
+        Input::Packet { msg: PeerMsg::Request(request), .. } => match OpCode::from_code(request.op) {
+            Some(op) if is_forbidden(op, &request.body) => {
+                *request = Forwarded::refused(request.session, request.cxid);
+                true
+            }
+            Some(_) | None => false,
+        },
+        _ => false,
+    }
+}
+
+/// How much a message may add to the disk or the memory.
+fn weight(message: &OwnerMessage<OwnerRequest>) -> usize {
+    let bytes = match message {
+        OwnerMessage::Input(Input::Submit { request: Submission::Write { body, .. }, .. }) => body.len(),
+        OwnerMessage::Input(Input::Packet { msg, .. }) => packet_weight(msg),
+        OwnerMessage::Input(_) | OwnerMessage::Request(_) => 0,
+    };
+    if bytes == 0 { 0 } else { bytes + WRITE_OVERHEAD }
+}

@@ -1,0 +1,170 @@
+//! Decides what the free space of one disk allows. This file has no I/O.
+//!
+//! Only a snapshot makes old logs unnecessary, and a purge keeps several snapshots. So a server must stop growing while it
+//! still has room for them, and must make them before the log has taken that room.
+
+use super::shortage::Restriction;
+use zebu_protocol::id::Zxid;
+
+/// The most snapshots that a plan looks ahead.
+const MAX_STEPS: usize = 64;
+
+/// The most that the log may grow between the first early snapshot and the last one.
+const MAX_CUSHION: i64 = 1 << 30;
+
+/// With less room than this beside the snapshots, a server doesn't wait for its next regular purge.
+const MIN_ROOM_WITHOUT_PURGE: i64 = 256 << 20;
+
+/// What the disks say about the next snapshot.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum SnapshotAdvice {
+    /// Make it when it is due.
+    #[default]
+    WhenDue,
+    /// Make it now, so that old logs can be purged.
+    Now,
+    /// It would free too little, and leave no room for the one after it.
+    Later,
+    /// It would take the log's reserve.
+    NoRoom,
+}
+
+/// A disk with a server's snapshots, its logs or both. All sizes are in bytes.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Disk {
+    pub total: i64,
+    /// Without the records that wait for this disk. The part of a snapshot that is being written counts as free.
+    pub free: i64,
+    /// The space that a snapshot never takes.
+    pub reserve: i64,
+    /// The size of the next snapshot; 0 if it goes to another disk.
+    pub snapshot: i64,
+    pub has_logs: bool,
+    /// How many snapshots a purge keeps.
+    pub retain: usize,
+    /// All snapshots and logs in ascending order, with the space that their removal frees on this disk.
+    pub snapshots: Vec<(Zxid, i64)>,
+    pub logs: Vec<(Zxid, i64)>,
+}
+
+/// What a disk allows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Outlook {
+    pub restriction: Option<Restriction>,
+    pub advice: SnapshotAdvice,
+    pub wants_purge: bool,
+    /// How many bytes may be written before a further restriction is needed.
+    pub headroom: i64,
+}
+
+/// Some snapshots in a row, each followed by a purge.
+#[derive(Clone, Copy, Debug)]
+struct Plan {
+    /// The free space at the end, and the least on the way.
+    free: i64,
+    lowest: i64,
+    freed_logs: i64,
+}
+
+impl Disk {
+    /// Whether so much is free that the files don't matter.
+    pub fn is_ample(&self) -> bool {
+        let steps = self.retain.min(MAX_STEPS) as i64 + 2;
+        self.free > steps * self.snapshot + self.floor() + MAX_CUSHION
+    }
+
+    /// The free space that growth needs. After half of the data is deleted, three snapshots then fit.
+    pub fn room_for_growth(&self) -> i64 {
+        self.snapshot + self.snapshot / 2 + self.floor()
+    }
+
+    /// Below this, only deletes and sessions are logged. A small snapshot still fits above the reserve.
+    fn floor(&self) -> i64 {
+        2 * self.reserve
+    }
+
+    /// `purges` says whether the server purges by itself. Otherwise it counts on `zebu purge` for as long as it can.
+    pub fn outlook(&self, purges: bool) -> Outlook {
+        let purged = self.free + self.freed_after(0).0;
+        let plan = self.best_plan().filter(|plan| self.is_worthwhile(plan, purged));
+        let relief = plan.filter(|_| purges);
+
+        // How far the disk is from each restriction.
+        let margins = [
+            (Restriction::Updates, self.free - self.floor()),
+            (Restriction::Updates, relief.map_or(i64::MAX, |plan| plan.lowest - self.floor())),
+            (Restriction::LargeUpdates, purged - self.snapshot - self.floor()),
+            (Restriction::Growth, relief.map_or(purged, |plan| purged.max(plan.free)) - self.room_for_growth()),
+        ];
+        let margins = margins.into_iter().filter(|(kind, _)| self.has_logs || *kind == Restriction::Growth);
+
+        let cushion = (self.total / 4).min(MAX_CUSHION);
+        let is_urgent = |plan: &Plan| plan.lowest < self.floor() + cushion || purged < self.room_for_growth() + cushion;
+        let purge_below = self.room_for_growth() + self.snapshot + cushion.max(MIN_ROOM_WITHOUT_PURGE);
+        let advice = match plan {
+            _ if self.snapshot > 0 && self.free - self.snapshot < self.reserve => SnapshotAdvice::NoRoom,
+            Some(plan) if is_urgent(&plan) => SnapshotAdvice::Now,
+            None if self.would_snapshot_harm(purged) => SnapshotAdvice::Later,
+            Some(_) | None => SnapshotAdvice::WhenDue,
+        };
+
+        Outlook {
+            restriction: margins.clone().filter(|(_, margin)| *margin < 0).map(|(kind, _)| kind).max(),
+            advice,
+            wants_purge: purged > self.free && (self.free < purge_below || plan.is_some_and(|plan| is_urgent(&plan))),
+            headroom: margins.map(|(_, margin)| margin).filter(|margin| *margin >= 0).min().unwrap_or(0),
+        }
+    }
+
+    /// The plan that ends with the most free space, among those that leave the reserve alone.
+    fn best_plan(&self) -> Option<Plan> {
+        let (mut best, mut lowest) = (None::<Plan>, i64::MAX);
+        for step in 1..=self.retain.min(MAX_STEPS) + 1 {
+            let written = step as i64 * self.snapshot;
+            lowest = lowest.min(self.free + self.freed_after(step - 1).0 - written);
+            if self.snapshot > 0 && lowest < self.reserve {
+                break;
+            }
+
+            let (freed, freed_logs) = self.freed_after(step);
+            let plan = Plan { free: self.free + freed - written, lowest, freed_logs };
+            best = best.filter(|best| best.free >= plan.free).or(Some(plan));
+        }
+        best
+    }
+
+    fn is_worthwhile(&self, plan: &Plan, purged: i64) -> bool {
+        let least_gain = self.reserve.max(self.snapshot / 8);
+        // A server with few snapshots gains nothing at first. But its log would grow until they no longer fit.
+        let stale_logs = plan.freed_logs - self.freed_after(0).1;
+        let renews_log = stale_logs >= least_gain.max(2 * self.snapshot) && plan.free >= self.room_for_growth();
+        plan.free >= purged + least_gain || renews_log
+    }
+
+    fn would_snapshot_harm(&self, purged: i64) -> bool {
+        let after = self.free + self.freed_after(1).0 - self.snapshot;
+        after < self.room_for_growth() && after < purged - self.reserve / 2
+    }
+
+    /// What purges free up to the one after this many new snapshots: in all, and of that in logs.
+    fn freed_after(&self, new_snapshots: usize) -> (i64, i64) {
+        let sum = |files: &[(Zxid, i64)], count: usize| files.iter().take(count).map(|(_, bytes)| bytes).sum::<i64>();
+        let old_snapshots = (self.snapshots.len() + new_snapshots).saturating_sub(self.retain);
+        let has_enough = self.snapshots.len() + new_snapshots >= self.retain;
+
+        // The log that begins last before the oldest kept snapshot stays. Each new snapshot begins a new log.
+        let old_logs = match self.snapshots.get(old_snapshots) {
+            _ if !has_enough => 0,
+            Some((oldest, _)) => self.logs.partition_point(|(first, _)| first <= oldest).saturating_sub(1),
+            None if old_snapshots == self.snapshots.len() => self.logs.len().saturating_sub(1),
+            None => self.logs.len(),
+        };
+
+        let logs = sum(&self.logs, old_logs);
+        let newer = old_snapshots.saturating_sub(self.snapshots.len()) as i64 * self.snapshot;
+        (logs + sum(&self.snapshots, old_snapshots) + newer, logs)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,143 @@
+//! A model of a server that follows the advice, on disks of several sizes.
+
+use super::*;
+
+const MIB: i64 = 1 << 20;
+
+struct Model {
+    disk: Disk,
+    zxid: i64,
+    since_snapshot: i64,
+    early_snapshots: usize,
+}
+
+impl Model {
+    fn new(total_mib: i64, retain: usize) -> Model {
+        let total = total_mib * MIB;
+        let reserve = crate::space::volumes::reserve_of(total.unsigned_abs()) as i64;
+        let (snapshots, logs) = (vec![(Zxid(0), 0)], vec![(Zxid(1), 0)]);
+        let disk = Disk { total, free: total, reserve, snapshot: 1000, has_logs: true, retain, snapshots, logs };
+        Model { disk, zxid: 0, since_snapshot: 0, early_snapshots: 0 }
+    }
+
+    /// Logs a write of `bytes` that adds `growth` to the data, unless it is refused.
+    fn write(&mut self, bytes: i64, growth: i64) -> bool {
+        let restriction = self.settle();
+        let (old, new) = ((bytes - growth) as usize, bytes as usize);
+        let is_allowed = restriction.is_none_or(|restriction| restriction.allows_update(old, new));
+        if is_allowed {
+            self.log(bytes);
+            self.disk.snapshot += growth;
+        }
+        is_allowed
+    }
+
+    fn log(&mut self, bytes: i64) {
+        self.zxid += 1;
+        if self.disk.logs.last().unwrap().1 > (self.disk.total / 32).min(256 * MIB) {
+            self.disk.logs.push((Zxid(self.zxid), 0));
+        }
+        self.disk.logs.last_mut().unwrap().1 += bytes;
+        self.disk.free -= bytes;
+        self.since_snapshot += bytes;
+        assert!(self.disk.free > 0, "the server has stopped");
+    }
+
+    fn settle(&mut self) -> Option<Restriction> {
+        for _ in 0..=MAX_STEPS + 2 {
+            let outlook = self.disk.outlook(true);
+            if outlook.wants_purge {
+                self.purge();
+                continue;
+            }
+            match outlook.advice {
+                SnapshotAdvice::Now => self.early_snapshots += 1,
+                SnapshotAdvice::WhenDue if self.since_snapshot > 3500 * MIB => {}
+                SnapshotAdvice::WhenDue | SnapshotAdvice::Later | SnapshotAdvice::NoRoom => return outlook.restriction,
+            }
+            self.snapshot();
+        }
+        panic!("the snapshots never end: {:?}", self.disk);
+    }
+
+    fn snapshot(&mut self) {
+        self.log(100);
+        self.disk.free -= self.disk.snapshot;
+        assert!(self.disk.free >= self.disk.reserve - 100, "a snapshot has taken the reserve");
+        self.disk.snapshots.push((Zxid(self.zxid), self.disk.snapshot));
+        self.disk.logs.push((Zxid(self.zxid + 1), 0));
+        self.since_snapshot = 0;
+    }
+
+    fn purge(&mut self) {
+        let Disk { snapshots, logs, free, retain, .. } = &mut self.disk;
+        let old = snapshots.len() - *retain;
+        let needed = logs.iter().rposition(|(first, _)| *first <= snapshots[old].0).unwrap_or(0);
+        *free += snapshots.drain(..old).chain(logs.drain(..needed)).map(|(_, bytes)| bytes).sum::<i64>();
+    }
+
+    /// Adds data until that is refused, and returns its size.
+    fn fill(&mut self) -> i64 {
+        let step = self.disk.total / 1000;
+        while self.write(step, step) {}
+        self.disk.snapshot
+    }
+}
+
+#[test]
+fn data_that_fits_can_be_updated_without_end() {
+    for (total_mib, retain) in [(64, 3), (600, 3), (10 << 10, 3), (10 << 10, 10)] {
+        for share in [1000, 30, 8, 6] {
+            let mut model = Model::new(total_mib, retain);
+            let (step, data) = (model.disk.total / 1000, model.disk.total * 3 / retain as i64 / share);
+            while model.disk.snapshot < data {
+                assert!(model.write(step, step));
+            }
+
+            let refused = (0..5000).filter(|_| !model.write(step, 0)).count();
+            assert_eq!(refused, 0, "{total_mib} MiB, {retain} snapshots, 1/{share}");
+            assert!(model.disk.snapshots.len() >= retain);
+        }
+    }
+}
+
+#[test]
+fn growth_is_refused_and_goes_on_after_half_is_deleted() {
+    for total_mib in [64, 300, 10 << 10, 100 << 10] {
+        let mut model = Model::new(total_mib, 3);
+        for round in 0..8 {
+            let data = model.fill();
+            assert!(data > model.disk.total / 8, "{total_mib} MiB, round {round}: only {} MiB", data / MIB);
+            model.disk.snapshot = data * 45 / 100;
+        }
+    }
+}
+
+#[test]
+fn updates_of_too_much_data_are_refused_until_most_is_deleted() {
+    let mut model = Model::new(300, 3);
+    let data = model.fill();
+    while model.write(MIB, 0) {}
+    assert!(model.write(100, 0), "small updates go on");
+
+    model.disk.snapshot = data / 4;
+    assert!((0..2000).all(|_| model.write(MIB, 0)));
+}
+
+#[test]
+fn a_disk_with_room_changes_nothing() {
+    let mut model = Model::new(100 << 10, 3);
+    assert!((0..2000).all(|_| model.write(MIB, MIB)) && (0..3000).all(|_| model.write(10 * MIB, 0)));
+    assert_eq!(model.early_snapshots, 0);
+}
+
+#[test]
+fn without_autopurge_writes_go_on_until_the_log_is_near_its_reserve() {
+    let snapshots = (1..=9).map(|n| (Zxid(10 * n), 50 * MIB)).collect();
+    let logs = (0..=9).map(|n| (Zxid(10 * n + 1), 10 * MIB)).collect();
+    let disk = Disk { snapshot: 50 * MIB, snapshots, logs, ..Model::new(600, 3).disk };
+
+    let restriction = |free| Disk { free, ..disk.clone() }.outlook(false).restriction;
+    assert_eq!(restriction(3 * disk.reserve), None);
+    assert_eq!(restriction(disk.reserve), Some(Restriction::Updates));
+}

@@ -1,0 +1,61 @@
+//! Decides whether the memory allows more data. This file has no I/O.
+//!
+//! The system ends a process by its resident memory. But that doesn't fall when scattered znodes are deleted, although new
+//! ones would fit into their place. So the data may grow back to the size with which it has first reached the mark.
+
+/// The share of the limit, in percent, at which the data stops growing.
+const MARK: u64 = 80;
+
+/// Above this share, the data doesn't grow even if it was larger before.
+const LAST_MARK: u64 = 90;
+
+/// The memory of a server over time.
+#[derive(Debug, Default)]
+pub(super) struct MemoryWatch {
+    /// While the resident memory is above the mark: the size of the data when it got there.
+    largest_data: Option<u64>,
+}
+
+/// What the memory allows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Outlook {
+    pub is_short: bool,
+    /// How many bytes may be written before this has to be checked again.
+    pub headroom: u64,
+}
+
+impl MemoryWatch {
+    /// `data` is any number that grows with the memory of the tree; `None` while the tree may be incomplete.
+    pub fn outlook(&mut self, resident: u64, limit: u64, data: Option<u64>) -> Outlook {
+        let (mark, last_mark) = (limit / 100 * MARK, limit / 100 * LAST_MARK);
+        self.largest_data = self.largest_data.or(data).filter(|_| resident >= mark);
+
+        Outlook {
+            is_short: resident >= last_mark
+                || self.largest_data.zip(data).is_some_and(|(largest, data)| data >= largest),
+            headroom: last_mark.saturating_sub(resident),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn deletes_make_room_even_if_the_resident_memory_stays() {
+        let mut watch = MemoryWatch::default();
+        for (resident, data, is_short, what) in [
+            (790, 600, false, "below the mark"),
+            (800, 610, true, "at the mark"),
+            (805, 300, false, "half is deleted"),
+            (820, 609, false, "new znodes take their place"),
+            (820, 610, true, "as much as before"),
+            (900, 400, true, "new znodes don't fit into the gaps"),
+            (500, 400, false, "the memory was returned"),
+            (790, 700, false, "more than before"),
+        ] {
+            assert_eq!(watch.outlook(resident, 1000, Some(data)).is_short, is_short, "{what}");
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! Keeps a server running when its disk or its memory gets short.
+//!
+//! A thread ([`Monitor`]) measures both, purges, and publishes [`Findings`]. The owner thread acts on them: it makes
+//! snapshots earlier or later, and refuses the writes that a [`Restriction`] forbids.
+//!
+//! Clients can fill a small disk between two measurements at fixed times. So the findings include how many bytes of writes
+//! they hold for. When the owner thread has taken that many, it waits for new ones.
+
+mod disk;
+mod memory;
+mod monitor;
+mod shortage;
+mod volumes;
+mod warnings;
+
+pub use disk::SnapshotAdvice;
+pub use monitor::{Monitor, Watched, purge_if_short};
+pub use shortage::{Restriction, Shortage};
+pub use volumes::{log_file_limit, log_reserve};
+
+use crate::metrics::report::Report;
+use parking_lot::{Condvar, Mutex};
+use std::time::Duration;
+use zebu_live::checkup::Resource;
+use zebu_protocol::id::Zxid;
+
+/// The longest time that the owner thread waits for new findings. A purge or a slow disk may delay them.
+const MAX_WAIT: Duration = Duration::from_millis(100);
+
+/// Findings hold for at least this many bytes of writes.
+const MIN_ALLOWANCE: u64 = 512 << 10;
+
+/// The result of one measurement.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Findings {
+    /// Grows with each measurement.
+    pub number: u64,
+    /// What the disks don't allow.
+    disk: Option<Restriction>,
+    /// Whether the memory allows no growth.
+    is_memory_short: bool,
+    /// What to do about the next snapshot.
+    pub advice: SnapshotAdvice,
+    /// The snapshot that was the newest one for this advice.
+    pub after_snapshot: Zxid,
+    /// The expected size of the next snapshot file.
+    snapshot_bytes: u64,
+}
+
+impl Findings {
+    /// What this server is most short of.
+    pub fn shortage(&self) -> Option<(Restriction, Resource)> {
+        let memory = self.is_memory_short.then_some((Restriction::Growth, Resource::Memory));
+        self.disk.map(|restriction| (restriction, Resource::Disk)).or(memory)
+    }
+}
+
+/// What the monitor and the owner thread tell each other.
+#[derive(Debug, Default)]
+pub struct Space {
+    state: Mutex<State>,
+    changed: Condvar,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    findings: Findings,
+    /// The bytes of all writes so far, and up to which number of them the findings hold.
+    taken: u64,
+    allowed: u64,
+    is_measurement_wanted: bool,
+    is_stopped: bool,
+    /// The shortage, here or on a voter, because of which this server refuses writes.
+    in_force: Option<Shortage>,
+    refused_writes: u64,
+    early_snapshots: u64,
+}
+
+impl Space {
+    /// Counts writes that were passed to the disk, and returns findings that still hold.
+    pub fn take(&self, bytes: u64) -> Findings {
+        let mut state = self.state.lock();
+        state.taken += bytes;
+
+        if state.taken > state.allowed {
+            let number = state.findings.number;
+            state.is_measurement_wanted = true;
+            self.changed.notify_all();
+            self.changed.wait_while_for(&mut state, |state| state.findings.number == number, MAX_WAIT);
+            if state.findings.number == number {
+                state.allowed = state.taken + MIN_ALLOWANCE;
+            }
+        }
+        state.findings
+    }
+
+    /// What this server itself is short of.
+    pub fn short_of(&self) -> Option<Resource> {
+        self.state.lock().findings.shortage().map(|(_, resource)| resource)
+    }
+
+    /// Has the monitor measure now.
+    pub fn measure_soon(&self) {
+        self.state.lock().is_measurement_wanted = true;
+        self.changed.notify_all();
+    }
+
+    /// The shortage, here or on a voter, because of which this server refuses writes.
+    pub fn in_force(&self) -> Option<Shortage> {
+        self.state.lock().in_force
+    }
+
+    /// See [`Space::in_force`].
+    pub fn set_in_force(&self, shortage: Option<Shortage>) {
+        self.state.lock().in_force = shortage;
+    }
+
+    /// Counts writes that were refused.
+    pub fn count_refused(&self, writes: u64) {
+        self.state.lock().refused_writes += writes;
+    }
+
+    /// Counts a snapshot that was begun to free old logs.
+    pub fn count_early_snapshot(&self) {
+        self.state.lock().early_snapshots += 1;
+    }
+
+    /// Adds the metrics.
+    pub fn write_to(&self, out: &mut Report) {
+        let state = self.state.lock();
+        for (key, is_short) in [("disk", state.findings.disk.is_some()), ("memory", state.findings.is_memory_short)] {
+            out.keyed_gauge(
+                "space_short",
+                key,
+                usize::from(is_short),
+                "1 while this server has too little `disk` or `memory` for more data.",
+            );
+        }
+        out.gauge(
+            "refusing_growth",
+            usize::from(state.in_force.is_some()),
+            "1 while writes that add data are refused, because this server or a voter is short of disk or memory.",
+        );
+        out.counter(
+            "growth_refused_count",
+            state.refused_writes,
+            "Writes that this server has refused for a lack of disk or memory.",
+        );
+        out.counter(
+            "early_snapshot_count",
+            state.early_snapshots,
+            "Snapshots that were made early, so that old logs can be purged from a disk that is filling up.",
+        );
+        out.gauge(
+            "next_snapshot_bytes",
+            state.findings.snapshot_bytes,
+            "The expected size of the next snapshot file. Growth is refused when less than 1.5 times this is free.",
+        );
+    }
+}

@@ -1,0 +1,234 @@
+//! The thread that measures the disks and the memory, and purges old files.
+
+use super::memory::MemoryWatch;
+use super::volumes::{self, Measured, Volumes};
+use super::warnings::{self, Warnings};
+use super::{Findings, MAX_WAIT, MIN_ALLOWANCE, SnapshotAdvice, Space};
+use crate::config_file::StorageCfg;
+use crate::metrics::process::resident_bytes;
+use crate::store::backlog::DiskBacklog;
+use crate::store::dir::Dirs;
+use crate::store::purge::purge;
+use crate::store::shared_tree::SharedTree;
+use crate::support::files::{self, FileError};
+use crate::support::memory_limit::usable_memory;
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+use tracing::{debug, warn};
+use zebu_protocol::disk::names::Compression;
+use zebu_protocol::id::{ServerId, Zxid};
+use zebu_protocol::server::ReadStore as _;
+
+/// The longest time between two measurements.
+const INTERVAL: Duration = Duration::from_millis(500);
+
+/// About the memory that a znode needs in addition to its size in a snapshot.
+const ZNODE_OVERHEAD: u64 = 128;
+
+/// A handle to the thread. Dropping it ends the thread.
+#[derive(Debug)]
+pub struct Monitor {
+    space: Arc<Space>,
+    thread: Option<JoinHandle<()>>,
+}
+
+/// The parts of a server that the thread looks at.
+pub struct Watched {
+    pub id: ServerId,
+    pub space: Arc<Space>,
+    pub tree: SharedTree,
+    pub backlog: Arc<DiskBacklog>,
+    /// Otherwise the tree may be empty or incomplete.
+    pub is_serving: Box<dyn Fn() -> bool + Send>,
+    /// Has the owner thread look at the findings.
+    pub wake_owner: Box<dyn Fn() + Send>,
+}
+
+impl Monitor {
+    /// Starts the thread.
+    pub fn start(dirs: &Dirs, cfg: &StorageCfg, watched: Watched) -> io::Result<Monitor> {
+        let space = watched.space.clone();
+        let worker = Worker {
+            watched,
+            volumes: volumes_of(dirs, cfg),
+            purges: Purges { interval: cfg.purge_interval, due: Instant::now(), for_space_at: None },
+            sizes: SnapshotSizes { is_compressed: cfg.compression != Compression::None, newest: None },
+            memory: MemoryWatch::default(),
+            warnings: Warnings::default(),
+            findings: Findings::default(),
+        };
+        let thread = thread::Builder::new().name("zebu-space".into()).spawn(move || worker.run())?;
+        Ok(Monitor { space, thread: Some(thread) })
+    }
+}
+
+impl Drop for Monitor {
+    fn drop(&mut self) {
+        self.space.state.lock().is_stopped = true;
+        self.space.changed.notify_all();
+        // A panic there has already been logged.
+        let _ = self.thread.take().map(JoinHandle::join);
+    }
+}
+
+/// Purges if the settings allow it and a disk is short.
+pub fn purge_if_short(dirs: &Dirs, cfg: &StorageCfg) -> Result<(), FileError> {
+    let volumes = volumes_of(dirs, cfg);
+    let Some((.., newest)) = files::snapshots(&dirs.snapshots)?.pop().filter(|_| volumes.purges) else { return Ok(()) };
+
+    let size = newest.metadata().map_err(FileError::new("can't open", &newest))?.len();
+    let is_wanted = volumes.measure(size.max(1), 0)?.iter().any(|one| one.outlook.wants_purge);
+    if is_wanted { purge(&dirs.snapshots, &dirs.logs, volumes.retain) } else { Ok(()) }
+}
+
+fn volumes_of(dirs: &Dirs, cfg: &StorageCfg) -> Volumes {
+    let (snapshot_dir, log_dir) = (dirs.snapshots.clone(), dirs.logs.clone());
+    Volumes { snapshot_dir, log_dir, retain: cfg.snap_retain, purges: cfg.purge_interval.is_some() }
+}
+
+struct Worker {
+    watched: Watched,
+    volumes: Volumes,
+    purges: Purges,
+    sizes: SnapshotSizes,
+    memory: MemoryWatch,
+    warnings: Warnings,
+    findings: Findings,
+}
+
+impl Worker {
+    fn run(mut self) {
+        let space = self.watched.space.clone();
+        loop {
+            let wants_purge = self.measure();
+            if self.purges.is_due(wants_purge, self.findings.after_snapshot) {
+                let Volumes { snapshot_dir, log_dir, retain, .. } = &self.volumes;
+                if let Err(error) = purge(snapshot_dir, log_dir, *retain) {
+                    warn!("autopurge failed: {error}; trying again later");
+                }
+                self.measure();
+            }
+
+            let mut state = space.state.lock();
+            let pause = self.purges.interval.map_or(INTERVAL, |interval| interval.min(INTERVAL));
+            space.changed.wait_while_for(&mut state, |state| !state.is_measurement_wanted && !state.is_stopped, pause);
+            if state.is_stopped {
+                return;
+            }
+        }
+    }
+
+    /// Publishes new findings. Returns whether a purge would help.
+    fn measure(&mut self) -> bool {
+        let Watched { space, tree, backlog, id, .. } = &self.watched;
+        let (taken, is_awaited) = {
+            let mut state = space.state.lock();
+            state.is_measurement_wanted = false;
+            (state.taken, state.taken > state.allowed)
+        };
+        if is_awaited {
+            await_disk(backlog);
+        }
+
+        let is_serving = (self.watched.is_serving)();
+        let (plain_size, znodes) = tree.read(|state| (state.tree.snapshot_size(), state.tree.len() as u64));
+        let measured = files::snapshots(&self.volumes.snapshot_dir).and_then(|mut snapshots| {
+            let newest = snapshots.pop().map(|(zxid, _, path)| (zxid, path));
+            self.findings.after_snapshot = newest.as_ref().map_or(Zxid::ZERO, |(zxid, _)| *zxid);
+            self.findings.snapshot_bytes = self.sizes.next(newest.map(|(_, path)| path), plain_size);
+            self.volumes.measure(self.findings.snapshot_bytes, backlog.bytes() as u64)
+        });
+        // The health check reports a disk that can't be read, and the log's next write ends the server.
+        let disks = measured.inspect_err(|error| debug!("{error}; assuming that there is room")).unwrap_or_default();
+        let (resident, limit) = (resident_bytes().unwrap_or(0) as u64, usable_memory() as u64);
+        let memory = self.memory.outlook(resident, limit, is_serving.then_some(plain_size + znodes * ZNODE_OVERHEAD));
+
+        let before = self.findings;
+        let fullest = disks.iter().max_by_key(|one| one.outlook.restriction);
+        self.findings.number += 1;
+        self.findings.disk = fullest.and_then(|one| one.outlook.restriction);
+        self.findings.is_memory_short = memory.is_short;
+        self.findings.advice = if is_serving { volumes::advice(&disks) } else { SnapshotAdvice::WhenDue };
+
+        let headroom = disks.iter().map(|one| one.outlook.headroom.unsigned_abs()).fold(memory.headroom, u64::min);
+        self.publish(&before, taken + MIN_ALLOWANCE.max(headroom / 4));
+
+        let elsewhere = space.in_force().filter(|shortage| shortage.server != *id);
+        match (self.findings.shortage(), fullest.filter(|_| self.findings.disk.is_some()), elsewhere) {
+            (Some((restriction, _)), Some(disk), _) => {
+                self.warnings.short(restriction, || warnings::disk(disk, &self.volumes));
+            }
+            (Some((restriction, _)), None, _) => self.warnings.short(restriction, || warnings::memory(resident, limit)),
+            (None, _, Some(other)) => self.warnings.short(other.restriction, || warnings::elsewhere(other)),
+            (None, _, None) => self.warnings.not_short(),
+        }
+        disks.iter().any(|Measured { outlook, .. }| outlook.wants_purge)
+    }
+
+    fn publish(&self, before: &Findings, allowed: u64) {
+        let (space, findings) = (&self.watched.space, self.findings);
+        let mut state = space.state.lock();
+        (state.findings, state.allowed) = (findings, allowed);
+        drop(state);
+        space.changed.notify_all();
+
+        let has_changed = (findings.shortage(), findings.advice) != (before.shortage(), before.advice);
+        if has_changed || findings.advice == SnapshotAdvice::Now {
+            (self.watched.wake_owner)();
+        }
+    }
+}
+
+/// Lets the disk catch up while the owner thread waits. So close to a limit, few writes are in flight.
+fn await_disk(backlog: &DiskBacklog) {
+    let begun = Instant::now();
+    while backlog.bytes() as u64 > MIN_ALLOWANCE && begun.elapsed() < MAX_WAIT / 2 {
+        thread::sleep(Duration::from_millis(1));
+    }
+}
+
+/// When the server purges (`autopurge`).
+struct Purges {
+    /// `None` for never.
+    interval: Option<Duration>,
+    due: Instant,
+    /// The newest snapshot at the last purge for space. Only a newer one makes more files old.
+    for_space_at: Option<Zxid>,
+}
+
+impl Purges {
+    fn is_due(&mut self, is_wanted: bool, newest_snapshot: Zxid) -> bool {
+        let Some(interval) = self.interval else { return false };
+        if self.due <= Instant::now() {
+            self.due = Instant::now() + interval;
+            return true;
+        }
+        is_wanted && self.for_space_at.replace(newest_snapshot) != Some(newest_snapshot)
+    }
+}
+
+/// Predicts the size of a snapshot file.
+struct SnapshotSizes {
+    is_compressed: bool,
+    /// The newest file, its size, and the uncompressed size of the data when it was first seen.
+    newest: Option<(PathBuf, u64, u64)>,
+}
+
+impl SnapshotSizes {
+    /// Data that was added since the newest snapshot is assumed not to compress.
+    fn next(&mut self, newest: Option<PathBuf>, plain: u64) -> u64 {
+        let Some(path) = newest.filter(|_| self.is_compressed) else { return plain };
+        if self.newest.as_ref().is_none_or(|(known, ..)| *known != path) {
+            self.newest = path.metadata().ok().map(|file| (path, file.len(), plain));
+        }
+
+        match self.newest {
+            Some((_, size, then)) if plain >= then => size + (plain - then),
+            Some((_, size, then)) => (u128::from(size) * u128::from(plain) / u128::from(then)).max(1) as u64,
+            None => plain,
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! Which server is short of what, and which writes that forbids.
+
+use zebu_live::checkup::Resource;
+use zebu_protocol::id::ServerId;
+
+/// Writes with at most this many bytes of data are small.
+const SMALL_WRITE: usize = 4 << 10;
+
+/// The writes that are refused. Each kind includes those before it. Deletes and sessions are never refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Restriction {
+    /// New znodes and longer data.
+    Growth = 1,
+    /// Also large updates, whose log would take the room of the next snapshot.
+    LargeUpdates = 2,
+    /// All updates that don't make the data shorter. The log is close to its reserve.
+    Updates = 3,
+}
+
+impl Restriction {
+    /// Whether data of `old` bytes may be replaced by `new` bytes.
+    pub fn allows_update(self, old: usize, new: usize) -> bool {
+        match self {
+            Restriction::Growth => new <= old,
+            Restriction::LargeUpdates => new <= old && new <= SMALL_WRITE,
+            Restriction::Updates => new < old && new <= SMALL_WRITE,
+        }
+    }
+
+    /// What is refused, for the log.
+    pub fn description(self) -> &'static str {
+        match self {
+            Restriction::Growth => "new znodes and longer data",
+            Restriction::LargeUpdates => "new znodes, longer data and updates above 4 KiB",
+            Restriction::Updates => "new znodes and updates",
+        }
+    }
+}
+
+/// A server that can't take more data. Of two shortages, the greater one forbids more.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Shortage {
+    /// What it forbids.
+    pub restriction: Restriction,
+    /// What is short.
+    pub resource: Resource,
+    /// Where.
+    pub server: ServerId,
+}
+
+impl Shortage {
+    /// As a number for other servers: the server, the resource and the restriction, with one byte for the last two.
+    pub fn encode(shortage: Option<Shortage>) -> i64 {
+        let Some(Shortage { restriction, resource, server }) = shortage else { return 0 };
+        let resource = match resource {
+            Resource::Disk => 1,
+            Resource::Memory => 2,
+        };
+        server.0 << 16 | resource << 8 | restriction as i64
+    }
+
+    /// The reverse of [`Shortage::encode`]. What this version doesn't know counts as no shortage.
+    pub fn decode(code: i64) -> Option<Shortage> {
+        let restriction = match code & 0xff {
+            1 => Restriction::Growth,
+            2 => Restriction::LargeUpdates,
+            3 => Restriction::Updates,
+            _ => return None,
+        };
+        let resource = match code >> 8 & 0xff {
+            1 => Resource::Disk,
+            2 => Resource::Memory,
+            _ => return None,
+        };
+        Some(Shortage { restriction, resource, server: ServerId(code >> 16) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_shortage_reaches_another_server_unchanged() {
+        assert_eq!(Shortage::decode(Shortage::encode(None)), None);
+        for restriction in [Restriction::Growth, Restriction::LargeUpdates, Restriction::Updates] {
+            for (resource, server) in [(Resource::Disk, ServerId(0)), (Resource::Memory, ServerId(255))] {
+                let shortage = Some(Shortage { restriction, resource, server });
+                assert_eq!(Shortage::decode(Shortage::encode(shortage)), shortage);
+            }
+        }
+    }
+}

@@ -1,0 +1,128 @@
+//! Measures the disks of a server's snapshots and logs.
+
+use super::disk::{Disk, Outlook, SnapshotAdvice};
+use crate::platform::file::{free_space, id_at, space_freed_by_removal, total_space};
+use crate::support::files::{self, FileError};
+use std::path::{Path, PathBuf};
+use zebu_protocol::disk::names::{self, DataFile};
+
+/// The limits of the log's reserve.
+const MIN_RESERVE: u64 = 2 << 20;
+const MAX_RESERVE: u64 = 64 << 20;
+
+/// A disk of this size or more needs no shorter log files than the default.
+const LARGE_DISK: u64 = 8 << 30;
+
+/// The space on the disk of `dir` that a snapshot never takes.
+pub fn log_reserve(dir: &Path) -> u64 {
+    total_space(dir).map_or(0, reserve_of)
+}
+
+/// Some file systems report no size, and then no free space either.
+pub(super) fn reserve_of(total: u64) -> u64 {
+    if total == 0 { 0 } else { (total / 64).clamp(MIN_RESERVE, MAX_RESERVE) }
+}
+
+/// The size at which a log file ends; 0 for none. A purge keeps whole files, so a small disk needs short ones.
+pub fn log_file_limit(log_dir: &Path, configured: u64) -> u64 {
+    match total_space(log_dir) {
+        Ok(total @ 1..LARGE_DISK) if configured == 0 || configured > total / 32 => total / 32,
+        Ok(_) | Err(_) => configured,
+    }
+}
+
+/// The folders of a server, on one disk or on two.
+#[derive(Debug)]
+pub(super) struct Volumes {
+    pub snapshot_dir: PathBuf,
+    pub log_dir: PathBuf,
+    /// How many snapshots a purge keeps.
+    pub retain: usize,
+    /// Whether the server purges by itself.
+    pub purges: bool,
+}
+
+/// One disk at one moment.
+#[derive(Debug)]
+pub(super) struct Measured<'a> {
+    pub dir: &'a Path,
+    pub disk: Disk,
+    pub outlook: Outlook,
+}
+
+impl Volumes {
+    /// Measures each disk, that of the snapshots first. `snapshot` is the size of the next one, and `unsynced` that of the
+    /// records that are not in the log yet.
+    pub fn measure(&self, snapshot: u64, unsynced: u64) -> Result<Vec<Measured<'_>>, FileError> {
+        let device = |dir: &Path| id_at(dir).map(|id| id.device).map_err(FileError::new("can't open", dir));
+        let places = if device(&self.snapshot_dir)? == device(&self.log_dir)? {
+            vec![(&self.snapshot_dir, snapshot, true)]
+        } else {
+            vec![(&self.snapshot_dir, snapshot, false), (&self.log_dir, 0, true)]
+        };
+
+        let mut measured = Vec::new();
+        for (dir, snapshot, has_logs) in places {
+            let mut disk = self.measure_disk(dir, snapshot, has_logs)?;
+            disk.free -= if has_logs { signed(unsynced) } else { 0 };
+            if disk.total > 0 {
+                measured.push(Measured { dir, outlook: disk.outlook(self.purges), disk });
+            }
+        }
+        Ok(measured)
+    }
+
+    fn measure_disk(&self, dir: &Path, snapshot: u64, has_logs: bool) -> Result<Disk, FileError> {
+        let failed = || FileError::new("can't measure the free space of", dir);
+        let total = total_space(dir).map_err(failed())?;
+        let mut disk = Disk {
+            total: signed(total),
+            free: signed(free_space(dir).map_err(failed())?),
+            reserve: signed(reserve_of(total)),
+            snapshot: signed(snapshot),
+            has_logs,
+            retain: self.retain,
+            ..Disk::default()
+        };
+
+        if !disk.is_ample() {
+            self.add_files(&mut disk)?;
+        }
+        Ok(disk)
+    }
+
+    fn add_files(&self, disk: &mut Disk) -> Result<(), FileError> {
+        // A file may be removed meanwhile.
+        let freed = |path: &Path, is_here: bool| match path.symlink_metadata() {
+            Ok(file) if is_here => signed(space_freed_by_removal(&file)),
+            Ok(_) | Err(_) => 0,
+        };
+
+        for (name, path) in files::listing(&self.snapshot_dir)? {
+            match names::parse(&name) {
+                Some(DataFile::Snapshot(zxid, _)) => disk.snapshots.push((zxid, freed(&path, disk.snapshot > 0))),
+                _ if name.starts_with("snapshot.") && name.ends_with(".tmp") => {
+                    disk.free += freed(&path, disk.snapshot > 0);
+                }
+                Some(DataFile::Log(_)) | None => {}
+            }
+        }
+        disk.snapshots.sort();
+
+        let logs = files::logs(&self.log_dir)?.into_iter();
+        disk.logs = logs.map(|(first, path)| (first, freed(&path, disk.has_logs))).collect();
+        Ok(())
+    }
+}
+
+/// What the disks together say about the next snapshot.
+pub(super) fn advice(measured: &[Measured<'_>]) -> SnapshotAdvice {
+    let has = |advice| measured.iter().any(|one| one.outlook.advice == advice);
+    let by_rank = [SnapshotAdvice::NoRoom, SnapshotAdvice::Later, SnapshotAdvice::Now];
+    by_rank.into_iter().find(|advice| has(*advice)).unwrap_or_default()
+}
+
+/// Sums of a few such numbers don't overflow.
+fn signed(bytes: u64) -> i64 {
+    bytes.min(1 << 55) as i64
+}

@@ -1,0 +1,86 @@
+//! Tells the operator what is short, and what to do.
+
+use super::shortage::{Restriction, Shortage};
+use super::volumes::{Measured, Volumes};
+use crate::store::replaced_files;
+use std::time::{Duration, Instant};
+use tracing::{info, warn};
+use zebu_live::checkup::Resource;
+
+/// The time between two warnings. A server at its limit may refuse and accept writes many times in between.
+const INTERVAL: Duration = Duration::from_secs(60);
+
+const DELETE: &str = "delete znodes (`zebu cli largest` finds them)";
+
+/// Logs shortages at a limited rate.
+#[derive(Debug, Default)]
+pub(super) struct Warnings {
+    warned_at: Option<Instant>,
+    /// Whether the last line was a warning.
+    is_open: bool,
+}
+
+impl Warnings {
+    /// `why` names the cause and the remedy.
+    pub fn short(&mut self, restriction: Restriction, why: impl FnOnce() -> String) {
+        if self.warned_at.is_none_or(|at| at.elapsed() >= INTERVAL) {
+            (self.warned_at, self.is_open) = (Some(Instant::now()), true);
+            warn!(
+                "refusing {} with the error BadArguments; reads, deletes and sessions go on. {}",
+                restriction.description(),
+                why()
+            );
+        }
+    }
+
+    pub fn not_short(&mut self) {
+        if std::mem::take(&mut self.is_open) {
+            info!("there is room again; accepting all writes");
+        }
+    }
+}
+
+pub(super) fn disk(Measured { dir, disk, .. }: &Measured<'_>, volumes: &Volumes) -> String {
+    let mut remedies = vec!["enlarge the disk or free some space".to_string()];
+    if !volumes.purges {
+        remedies.push("run `zebu purge ZOO_CFG`, and set autopurge.purgeInterval".into());
+    }
+    if volumes.retain > 3 {
+        remedies.push(format!("lower autopurge.snapRetainCount ({})", volumes.retain));
+    }
+    if let Ok(replaced @ 1..) = replaced_files::size(dir).map(|bytes| bytes >> 20) {
+        remedies.push(format!("remove {replaced} MiB of replaced data with `zebu purge --replaced ZOO_CFG`"));
+    }
+    if volumes.purges && disk.snapshot > disk.reserve {
+        remedies.push(DELETE.into());
+    }
+
+    format!(
+        "This server is short of disk: {} has {} MiB free, and needs {} MiB for snapshots and the log's reserve. To go \
+         on, {}",
+        dir.display(),
+        disk.free.max(0) >> 20,
+        (disk.room_for_growth() >> 20) + 1,
+        remedies.join("; or ")
+    )
+}
+
+pub(super) fn memory(resident: u64, limit: u64) -> String {
+    format!(
+        "This server is short of memory: it uses {} of {} MiB. To go on, {DELETE}; or raise the limit of its container, \
+         or memoryLimitInKb, and restart it",
+        resident >> 20,
+        limit >> 20
+    )
+}
+
+pub(super) fn elsewhere(Shortage { server, resource, .. }: Shortage) -> String {
+    let resource = match resource {
+        Resource::Disk => "disk",
+        Resource::Memory => "memory",
+    };
+    format!(
+        "Server {server} is short of {resource}, and its log says what to do. If the others have room, stopping server \
+         {server} also lets the writes go on"
+    )
+}
