@@ -5,6 +5,8 @@ use crate::platform::{self, page_cache};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufReader, Read as _, Write as _};
 use std::path::{Path, PathBuf};
+use std::sync::Once;
+use tracing::warn;
 use zebu_protocol::disk::names::{Compression, DataFile, parse};
 use zebu_protocol::id::Zxid;
 
@@ -93,7 +95,21 @@ pub fn read(path: &Path, read_ahead: ReadAhead) -> io::Result<Vec<u8>> {
 /// since that is what `parent` returns for a bare file name.
 pub fn sync_dir(dir: &Path) -> Result<(), FileError> {
     let dir = if dir.as_os_str().is_empty() { Path::new(".") } else { dir };
-    platform::file::sync_dir(dir).map_err(FileError::new("can't sync the directory", dir))
+    match platform::file::sync_dir(dir) {
+        // Some network and shared folders have no such call. Apache's server never makes it.
+        Err(error) if matches!(error.kind(), io::ErrorKind::InvalidInput | io::ErrorKind::Unsupported) => {
+            static WARNED: Once = Once::new();
+            WARNED.call_once(|| {
+                warn!(
+                    "{}: this file system can't sync directories ({error}), so a power failure may lose new files; \
+                     use a local disk for data that you need",
+                    dir.display()
+                );
+            });
+            Ok(())
+        }
+        result => result.map_err(FileError::new("can't sync the directory", dir)),
+    }
 }
 
 /// The folder that a file is in.
