@@ -6,6 +6,7 @@
 //! The syntax, the members and the timeouts are in [`zebu_config_file`], which the lab uses too.
 
 mod apache_keys;
+mod data_dirs;
 mod finding;
 mod https;
 mod identity;
@@ -39,6 +40,7 @@ mod tls;
 pub mod words;
 mod zoo_cfg;
 
+pub use data_dirs::DataDirs;
 pub use error::ConfigError;
 pub use finding::{Finding, SettingVerdict};
 pub use jaas::{login, users_in};

@@ -128,7 +128,7 @@ fn show_entries(cfg: &mut ZooCfg, entries: &[Entry], usage: &Usage) {
     cfg.properties = observation::as_properties(&public);
 }
 
-fn directories(keys: &mut Keys<'_>) -> Result<(PathBuf, PathBuf), ConfigError> {
+pub(super) fn directories(keys: &mut Keys<'_>) -> Result<(PathBuf, PathBuf), ConfigError> {
     let data_dir = keys
         .path("dataDir")?
         .ok_or_else(|| keys.missing("dataDir", "set it to the directory that holds the data and the myid file"))?;

@@ -63,9 +63,13 @@ pub fn read(keys: &mut Keys<'_>) -> Result<StorageCfg, ConfigError> {
         snapshot_size_factor: keys.decimal("snapshotSizeFactor")?.unwrap_or(0.33),
         force_sync: keys.yes_or_no("forceSync", true)?,
         fsync_warning: millis(keys.number("fsync.warningthresholdms", MILLIS)?.unwrap_or(1000)),
-        snap_retain: keys.count("autopurge.snapRetainCount", 3, 3)?.unwrap_or(3) as usize,
+        snap_retain: snap_retain(keys)?,
         purge_interval: operation::purge_interval(keys)?,
     })
+}
+
+pub(super) fn snap_retain(keys: &mut Keys<'_>) -> Result<usize, ConfigError> {
+    Ok(keys.count("autopurge.snapRetainCount", 3, 3)?.unwrap_or(3) as usize)
 }
 
 /// Reads `snapshot.compression.method`. The values are case-sensitive, as in Apache's server.

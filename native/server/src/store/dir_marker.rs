@@ -93,12 +93,19 @@ fn read_with_owner(dir: &Path) -> Result<Option<(String, Mark)>, FileError> {
 
 /// Whether the markers show that the logs for the folder `snapshots` are not in the folder `logs`.
 pub fn has_logs_elsewhere(snapshots: &Path, logs: &Path) -> Result<bool, FileError> {
-    let Some((_, own @ Mark { pair: Some(_) })) = read_with_owner(snapshots)? else { return Ok(false) };
+    let Some(own) = read_with_owner(snapshots)? else { return Ok(false) };
     match read_with_owner(logs)? {
-        Some((_, other)) if logs != snapshots => Ok(other != own),
+        Some(other) if logs != snapshots => Ok(other != own),
         // An operator may have copied the logs there.
-        _ => Ok(files::logs(logs)?.is_empty()),
+        _ => Ok(own.1.pair.is_some() && files::logs(logs)?.is_empty()),
     }
+}
+
+/// Whether the marker shows that this folder only has the logs of a server.
+pub fn has_snapshots_elsewhere(dir: &Path) -> Result<bool, FileError> {
+    let is_one_of_two = read_with_owner(dir)?.is_some_and(|(_, mark)| mark.pair.is_some());
+    let is_data_dir = !files::snapshots(dir)?.is_empty() || dir.join(epochs::CURRENT).exists();
+    Ok(is_one_of_two && !is_data_dir)
 }
 
 /// Whether a folder of snapshots comes from a server that had data.

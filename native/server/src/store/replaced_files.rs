@@ -232,7 +232,7 @@ pub(super) fn remind(snapshot_dir: &Path) -> Result<(), FileError> {
     if count > 0 {
         warn!(
             "{}/{PREFIX}*: replaced data takes disk space (directories: {count}); if no znodes are missing, remove it \
-             with `zebu purge --replaced DATADIR`",
+             with `zebu purge --replaced ZOO_CFG`",
             snapshot_dir.display()
         );
     }

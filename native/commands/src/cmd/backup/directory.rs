@@ -1,60 +1,39 @@
 //! Makes a backup from the files of a data directory.
 
 use super::outcome::WrittenFile;
+use crate::cmd::disk::location::{Location, LocationError};
 use std::fs::File;
 use std::io::{self, Write as _};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use zebu_protocol::disk::adler::Adler32;
-use zebu_protocol::disk::names;
 use zebu_protocol::disk::snapshot::SnapshotWriter;
 use zebu_protocol::tree::Tree;
-use zebu_server::config_file::{ConfigError, JavaArgs, ZooCfg};
 use zebu_server::platform::file::{SyncExt as _, with_mode};
 use zebu_server::store::backup::{Backup, Consistency};
-use zebu_server::store::inspect::{Folders, NoData};
+use zebu_server::store::damage_marker;
+use zebu_server::store::inspect::Folders;
 use zebu_server::store::past_state::{self, PastState, PastStateError, Until};
 use zebu_server::store::snapshots::Unusable;
-use zebu_server::store::{damage_marker, dir_marker};
 use zebu_server::support::files::{self, FileError};
 
 /// Why a data directory gives no backup.
 #[derive(Debug, thiserror::Error)]
 pub enum DirectoryError {
     #[error(transparent)]
-    Config(#[from] ConfigError),
-    #[error(transparent)]
-    NoData(#[from] NoData),
+    Location(#[from] LocationError),
     #[error(transparent)]
     File(#[from] FileError),
     #[error(transparent)]
     State(#[from] PastStateError),
-    #[error("{} is a single snapshot or log; give its directory, or the server's zoo.cfg", .0.display())]
-    SingleFile(PathBuf),
-    #[error(
-        "{} doesn't have this server's logs; give its dataLogDir with --log-dir. If these are the right logs, \
-         remove the file zebu.server beside the snapshots. If they are lost, restore the newest \
-         snapshot file, which lacks the last transactions", .0.display()
-    )]
-    LogsElsewhere(PathBuf),
     #[error("the new backup is not usable: {0}")]
     Invalid(#[from] Unusable),
 }
 
 /// The folders of a data directory, or those that a `zoo.cfg` names.
-pub fn find(source: &Path, log_dir: Option<&Path>, java: &JavaArgs) -> Result<Folders, DirectoryError> {
-    let folders = if !source.metadata().map_err(FileError::new("can't open", source))?.is_file() {
-        Folders::find(source, log_dir)?
-    } else if source.file_name().and_then(|name| names::parse(name.to_str()?)).is_some() {
-        return Err(DirectoryError::SingleFile(source.into()));
-    } else {
-        let cfg = ZooCfg::review(source, java)?.result?;
-        Folders::find(&cfg.data_dir, log_dir.or(Some(&cfg.data_log_dir)))?
-    };
-
-    if dir_marker::has_logs_elsewhere(&folders.snapshots, &folders.logs)? {
-        return Err(DirectoryError::LogsElsewhere(folders.logs));
-    }
-    Ok(folders)
+pub fn find(source: &Path, log_dir: Option<&Path>) -> Result<Folders, DirectoryError> {
+    let location = Location::find(source, log_dir)?;
+    location.require_whole()?;
+    Ok(location.folders)
 }
 
 /// Writes the state at `until` to the new `file`, and verifies it. The caller removes the file after an error.
@@ -84,7 +63,7 @@ fn doubts(folders: &Folders) -> Result<Vec<String>, FileError> {
     let doubts = [
         (folders.in_use(), "a server is using this directory, so the backup may lack the latest transactions"),
         (is_marked, "the server has found damage (see zebu.damage), so transactions may be missing"),
-        (files::logs(&folders.logs)?.is_empty(), "there is no log. If the server has a dataLogDir, use --log-dir"),
+        (files::logs(&folders.logs)?.is_empty(), "there is no log. If the server has a dataLogDir, give its zoo.cfg"),
     ];
     let found = doubts.into_iter().filter(|(applies, _)| *applies);
     Ok(found.map(|(_, doubt)| format!("{}: {doubt}", folders.snapshots.display())).collect())

@@ -2,6 +2,7 @@
 
 use super::directory::{self, DirectoryError};
 use super::outcome::{self, WrittenFile};
+use crate::cmd::disk::location;
 use std::net::{TcpStream, ToSocketAddrs as _};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -28,8 +29,8 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Stop all servers, run this command on each of them with the same backup, then start them.")]
 pub struct Args {
-    /// The backup: a file written by `zebu backup`, a snapshot of Zebu or Apache ZooKeeper, or a data directory
-    /// with its logs.
+    /// The backup: a file written by `zebu backup`, a snapshot of Zebu or Apache ZooKeeper, a data directory
+    /// with its logs, or the zoo.cfg that names them.
     file: PathBuf,
     /// The zoo.cfg of the server to restore. Its data directories must not contain snapshots or logs.
     config: PathBuf,
@@ -74,7 +75,7 @@ pub fn run(args: &Args) -> ExitCode {
 fn restore(args: &Args) -> Result<WrittenFile, RestoreError> {
     let cfg = ZooCfg::review(&args.config, &args.java)?.result?;
     let invalid = |why| RestoreError::Invalid(args.file.clone(), why);
-    let source = if args.file.is_dir() { open_directory(args, &cfg)? } else { open_file(args)? };
+    let source = if location::is_location(&args.file) { open_directory(args, &cfg)? } else { open_file(args)? };
     let backup = &source.backup;
     let zxid = if cfg.standalone { backup.zxid } else { member_zxid(backup) };
     let tree = backup.load(zxid).map_err(invalid)?;
@@ -98,7 +99,7 @@ fn restore(args: &Args) -> Result<WrittenFile, RestoreError> {
 
 /// Makes a backup of a data directory, in a temporary file on the disk that gets the data.
 fn open_directory(args: &Args, cfg: &ZooCfg) -> Result<WrittenFile, RestoreError> {
-    let folders = directory::find(&args.file, args.log_dir.as_deref(), &args.java)?;
+    let folders = directory::find(&args.file, args.log_dir.as_deref())?;
     let place = cfg.data_dir.ancestors().find(|dir| dir.is_dir()).unwrap_or(Path::new("."));
     let file = place.join(format!("restore.{:x}.tmp", entropy::seed()));
 

@@ -29,6 +29,7 @@ const DOWNLOAD_OPTIONS: [&str; 3] = ["server", "auth_file", "timeout"];
 /// Arguments of `zebu backup`.
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("until").requires("from").conflicts_with_all(DOWNLOAD_OPTIONS))]
+#[command(mut_arg("properties", |arg| arg.hide(true)), mut_arg("ignore_java_env", |arg| arg.hide(true)))]
 pub struct Args {
     /// The file to write. It is created only when the backup is complete and verified.
     file: PathBuf,
@@ -68,8 +69,9 @@ pub struct Args {
     /// Print the result as a JSON object.
     #[arg(long)]
     json: bool,
+    // No Java setting changes where the data is. Scripts may still pass these.
     #[command(flatten)]
-    java: JavaArgs,
+    _java: JavaArgs,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -129,7 +131,7 @@ fn save(args: &Args) -> Result<WrittenFile, SaveError> {
 }
 
 fn from_directory(args: &Args, source: &Path, partial: &Path) -> Result<WrittenFile, SaveError> {
-    let folders = directory::find(source, args.log_dir.as_deref(), &args.java)?;
+    let folders = directory::find(source, args.log_dir.as_deref())?;
     if [&folders.snapshots, &folders.logs].iter().any(|dir| files::is_same(dir, files::folder_of(&args.file))) {
         return Err(SaveError::InSource(args.file.clone()));
     }

@@ -1,11 +1,11 @@
 //! `zebu data verify`: checks a data directory and reports what a server would recover from it.
 
+use super::location::Location;
 use super::{CheckStatus, Failed, end, line, log, progress, show, snapshot};
 use serde_json::{Value, json};
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use zebu_server::store::dir_marker;
 use zebu_server::store::inspect::{self, Folders, LogFacts, SnapshotFacts, StartError, StartFacts};
 use zebu_server::support::files;
 
@@ -21,10 +21,10 @@ enum Action {
     /// Check all files and report what a server would recover from them. Changes nothing. The exit code is 1 if a server
     /// would not start, or if any file is damaged.
     Verify {
-        /// The data directory (dataDir in zoo.cfg) or its version-2 subdirectory.
-        #[arg(value_name = "DATADIR")]
+        /// The server's zoo.cfg, or its data directory.
+        #[arg(value_name = "ZOO_CFG|DATADIR")]
         dir: PathBuf,
-        /// The transaction log directory. Needed only if zoo.cfg sets dataLogDir.
+        /// With DATADIR: the transaction log directory, if the server has a dataLogDir.
         #[arg(long, value_name = "DATALOGDIR")]
         log_dir: Option<PathBuf>,
         /// Print the result as a JSON object.
@@ -40,13 +40,10 @@ pub fn run(args: Args) -> ExitCode {
 
 pub(super) fn execute(out: &mut dyn Write, args: Args) -> Result<CheckStatus, Failed> {
     let Action::Verify { dir, log_dir, json } = args.action;
-    let folders = Folders::find(&dir, log_dir.as_deref()).map_err(|e| e.to_string())?;
-    if dir_marker::has_logs_elsewhere(&folders.snapshots, &folders.logs).map_err(|e| e.to_string())? {
-        let logs = folders.logs.display();
-        return Err(format!("{logs} doesn't have this server's logs; give its dataLogDir with --log-dir"));
-    }
+    let location = Location::find(&dir, log_dir.as_deref()).map_err(|e| e.to_string())?;
+    location.require_whole().map_err(|e| e.to_string())?;
 
-    verify(out, &folders, json)
+    verify(out, &location.folders, json)
 }
 
 fn verify(out: &mut dyn Write, folders: &Folders, json: bool) -> Result<CheckStatus, Failed> {

@@ -1,6 +1,6 @@
 //! `zebu log dump`, `zebu log verify` and `zebu log cut`.
 
-use super::{CheckStatus, Failed, cut, end, files_among, line, progress, show, zxid};
+use super::{CheckStatus, Failed, Part, cut, end, files_among, line, progress, show, zxid};
 use crate::output::say_error;
 use serde_json::{Value, json};
 use std::io::Write;
@@ -9,7 +9,6 @@ use std::process::ExitCode;
 use zebu_protocol::disk::txn_log::LogEnd;
 use zebu_protocol::id::Zxid;
 use zebu_server::store::inspect::LogFacts;
-use zebu_server::support::files;
 
 /// Print, check or truncate transaction logs of Zebu or Apache ZooKeeper.
 #[derive(Debug, clap::Args)]
@@ -22,8 +21,8 @@ pub struct Args {
 enum Action {
     /// Print transactions, one per line.
     Dump {
-        /// Log files, or directories with log files.
-        #[arg(required = true, value_name = "FILE|DIR")]
+        /// Log files, directories with log files, or a server's zoo.cfg.
+        #[arg(required = true, value_name = "FILE|DIR|ZOO_CFG")]
         paths: Vec<PathBuf>,
         /// First transaction to print. Give its zxid in hex (0x100000001), as EPOCH:COUNTER (1:1) or in decimal.
         #[arg(long, value_name = "ZXID", value_parser = zxid)]
@@ -38,8 +37,8 @@ enum Action {
     /// Check all transactions and report whether each file is complete, cut short or damaged. The exit code is 1 if a
     /// file is damaged.
     Verify {
-        /// Log files, or directories with log files.
-        #[arg(required = true, value_name = "FILE|DIR")]
+        /// Log files, directories with log files, or a server's zoo.cfg.
+        #[arg(required = true, value_name = "FILE|DIR|ZOO_CFG")]
         paths: Vec<PathBuf>,
         /// Print one JSON object per file.
         #[arg(long)]
@@ -86,11 +85,6 @@ pub(super) fn execute(out: &mut dyn Write, args: Args) -> Result<CheckStatus, Fa
     }
 }
 
-/// The log files in `paths`. Those of a directory are sorted.
-fn logs(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failed> {
-    files_among(paths, "log", |folder| Ok(files::logs(folder)?.into_iter().map(|(_, path)| path).collect()))
-}
-
 fn dump(
     out: &mut dyn Write,
     paths: &[PathBuf],
@@ -99,7 +93,7 @@ fn dump(
     json: bool,
 ) -> Result<CheckStatus, Failed> {
     let mut status = CheckStatus::Ok;
-    for path in logs(paths)? {
+    for path in files_among(paths, Part::Logs)? {
         let mut said = Ok(true);
         let facts = LogFacts::gather(&path, |record, txn| {
             if from.is_some_and(|from| record.zxid < from) {
@@ -143,7 +137,7 @@ fn no_txn(json: bool, at: usize, zxid: Zxid, error: &dyn std::fmt::Display) -> S
 }
 
 fn verify(out: &mut dyn Write, paths: &[PathBuf], json: bool) -> Result<CheckStatus, Failed> {
-    let logs = logs(paths)?;
+    let logs = files_among(paths, Part::Logs)?;
     let bar = progress(logs.len());
     let mut status = CheckStatus::Ok;
     for path in logs {

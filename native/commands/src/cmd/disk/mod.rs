@@ -3,6 +3,7 @@
 
 mod cut;
 pub mod data;
+pub(super) mod location;
 pub mod log;
 pub mod purge;
 pub(super) mod show;
@@ -12,11 +13,14 @@ mod tests;
 
 use crate::output::say_error;
 use indicatif::{ProgressBar, ProgressStyle};
+use location::Location;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use zebu_protocol::disk::names::DataFile;
 use zebu_protocol::id::Zxid;
-use zebu_server::support::files::FileError;
+use zebu_server::store::inspect::Folders;
+use zebu_server::support::files;
 use zebu_server::support::printable::printable_lines;
 
 /// The result of a command that could do its work.
@@ -60,27 +64,45 @@ pub(super) fn zxid(text: &str) -> Result<Zxid, String> {
         .ok_or_else(|| format!("invalid zxid {text:?}: expected hex (0x100000001), EPOCH:COUNTER (1:1) or decimal"))
 }
 
-/// The files in `paths`, and those that `list` finds in the directories in `paths` or in their `version-2`.
-fn files_among(
-    paths: &[PathBuf],
-    what: &str,
-    list: impl Fn(&Path) -> Result<Vec<PathBuf>, FileError>,
-) -> Result<Vec<PathBuf>, Failed> {
+/// The files of a server that a command works on.
+#[derive(Clone, Copy, Debug)]
+enum Part {
+    Logs,
+    Snapshots,
+}
+
+/// The files in `paths`. A data directory or a `zoo.cfg` stands for all its files of this part, in ascending order.
+fn files_among(paths: &[PathBuf], part: Part) -> Result<Vec<PathBuf>, Failed> {
     let mut found = Vec::new();
     for path in paths {
-        if !path.is_dir() {
+        if location::is_location(path) {
+            found.extend(files_of(path, part)?);
+        } else {
             found.push(path.clone());
-            continue;
         }
-        let below = path.join("version-2");
-        let folder = if below.is_dir() { &below } else { path };
-        let files = list(folder).map_err(|e| e.to_string())?;
-        if files.is_empty() {
-            return Err(format!("{}: contains no {what}", folder.display()));
-        }
-        found.extend(files);
     }
     Ok(found)
+}
+
+fn files_of(path: &Path, part: Part) -> Result<Vec<PathBuf>, Failed> {
+    let Folders { snapshots, logs } = Location::find(path, None).map_err(|e| e.to_string())?.folders;
+    let (folder, what, key) = match part {
+        Part::Logs => (logs, "log", "dataLogDir"),
+        Part::Snapshots => (snapshots, "snapshot", "dataDir"),
+    };
+
+    let is_wanted = |file: &DataFile| {
+        matches!((file, part), (DataFile::Log(_), Part::Logs) | (DataFile::Snapshot(..), Part::Snapshots))
+    };
+    let all = files::data_files(&folder).map_err(|e| e.to_string())?;
+    let found: Vec<_> = all.into_iter().filter(|(file, _)| is_wanted(file)).map(|(_, path)| path).collect();
+    match found.is_empty() {
+        true if path.is_dir() => {
+            Err(format!("{}: contains no {what}; give the server's zoo.cfg, or its {key}", folder.display()))
+        }
+        true => Err(format!("{}: contains no {what}", folder.display())),
+        false => Ok(found),
+    }
 }
 
 /// Writes a line of output. Returns `false` if the reader has closed the pipe (`| head`).

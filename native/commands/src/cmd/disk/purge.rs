@@ -1,30 +1,34 @@
 //! `zebu purge`: does what `autopurge` does, on request.
 
-use super::{CheckStatus, Failed, end, line};
+use super::location::{Location, LocationError};
+use super::{CheckStatus, Failed, end, flush, line};
+use crate::output::say_error;
 use serde_json::json;
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use zebu_server::store::inspect::Folders;
 use zebu_server::store::{purge, replaced_files};
 use zebu_server::support::files::{self, FileError};
 
 /// The smallest number of snapshots to keep, as in Apache's tools.
-const KEEP_MIN: u64 = 3;
+const KEEP_MIN: usize = 3;
 
 /// Delete old snapshots and the transaction logs that are no longer needed.
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The data directory (dataDir in zoo.cfg) or its version-2 subdirectory.
-    #[arg(value_name = "DATADIR")]
+    /// The server's zoo.cfg, or its data directory.
+    #[arg(value_name = "ZOO_CFG|DATADIR")]
     dir: PathBuf,
-    /// The transaction log directory. Needed only if zoo.cfg sets dataLogDir.
+    /// With DATADIR: the transaction log directory, if the server has a dataLogDir.
     #[arg(long, value_name = "DATALOGDIR")]
     log_dir: Option<PathBuf>,
-    /// Number of undamaged snapshots to keep, at least 3. The logs needed to recover from these snapshots are kept too.
-    #[arg(long, value_name = "N", default_value_t = KEEP_MIN, value_parser = clap::value_parser!(u64).range(KEEP_MIN..))]
-    keep: u64,
-    /// Also delete the data that the server has set aside (replaced-by.*). Check first that no znodes are missing.
+    /// Number of undamaged snapshots to keep, at least 3. The logs needed to recover from these snapshots are kept too
+    /// [default: autopurge.snapRetainCount of ZOO_CFG, or 3]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(KEEP_MIN as u64..))]
+    keep: Option<u64>,
+    /// Delete the data that the server has set aside (replaced-by.*), and no old files unless --keep is given. Check first
+    /// that no znodes are missing.
     #[arg(long)]
     replaced: bool,
     /// Only print what would be deleted.
@@ -41,17 +45,72 @@ pub fn run(args: Args) -> ExitCode {
 }
 
 pub(super) fn execute(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, Failed> {
-    let folders = Folders::find(&args.dir, args.log_dir.as_deref()).map_err(|e| e.to_string())?;
-    let keep = usize::try_from(args.keep).unwrap_or(usize::MAX);
-    let mut old = purge::plan(&folders.snapshots, &folders.logs, keep).map_err(|e| e.to_string())?;
-    let replaced = replaced_folders(&folders).map_err(|e| e.to_string())?;
-    if args.replaced {
-        old.extend_from_slice(&replaced);
+    let location = Location::find(&args.dir, args.log_dir.as_deref()).map_err(|e| e.to_string())?;
+    let Folders { snapshots, logs } = &location.folders;
+    match location.require_whole() {
+        Ok(()) => purge_folders(out, args, &location.folders, location.retain)?,
+        // The snapshots are still purged. The logs of another server are not touched.
+        Err(LocationError::LogsElsewhere(_)) => {
+            let own = Folders { snapshots: snapshots.clone(), logs: snapshots.clone() };
+            purge_folders(out, args, &own, location.retain)?;
+            flush(out)?;
+            return Err(format!(
+                "no log was removed, since {} doesn't have this server's logs; give its zoo.cfg, or its dataLogDir \
+                 with --log-dir",
+                logs.display()
+            ));
+        }
+        Err(error) => return Err(error.to_string()),
     }
 
-    for path in &old {
+    // Apache's server leaves no marker that would prove it.
+    let kinds = [
+        ("log", files::logs(logs).is_ok_and(|all| all.is_empty())),
+        ("snapshot", files::snapshots(snapshots).is_ok_and(|all| all.is_empty())),
+    ];
+    for (what, _) in kinds.into_iter().filter(|(_, is_missing)| *is_missing && location.retain.is_none()) {
+        say_error!("zebu purge: found no {what}; if the server has a dataLogDir, give its zoo.cfg");
+    }
+    Ok(CheckStatus::Ok)
+}
+
+fn purge_folders(out: &mut dyn Write, args: &Args, folders: &Folders, retain: Option<usize>) -> Result<(), Failed> {
+    let asked = args.keep.map(|keep| usize::try_from(keep).unwrap_or(usize::MAX));
+    let keep = if args.replaced { asked } else { asked.or(retain).or(Some(KEEP_MIN)) };
+    let old = keep.map(|keep| purge::plan(&folders.snapshots, &folders.logs, keep)).transpose();
+    let old = old.map_err(|e| e.to_string())?.unwrap_or_default();
+    let replaced = replaced_folders(folders).map_err(|e| e.to_string())?;
+
+    remove_all(out, args, &old, purge::remove)?;
+    if args.replaced {
+        remove_all(out, args, &replaced, replaced_files::remove)?;
+    }
+    if args.json {
+        return Ok(());
+    }
+
+    if let Some(keep) = keep.filter(|_| old.is_empty()) {
+        let kept = format!("the newest {keep} snapshots and their logs are kept, and there are no older files");
+        line(out, format!("nothing to remove: {kept}"))?;
+    }
+    match (args.replaced, replaced.len()) {
+        (true, 0) => line(out, "no data was set aside")?,
+        (false, count @ 1..) => {
+            line(out, format!("kept the data that was set aside (directories: {count}); --replaced removes it"))?
+        }
+        (true, _) | (false, 0) => true,
+    };
+    Ok(())
+}
+
+fn remove_all(
+    out: &mut dyn Write,
+    args: &Args,
+    paths: &[PathBuf],
+    remove: fn(&Path) -> Result<(), FileError>,
+) -> Result<(), Failed> {
+    for path in paths {
         if !args.dry_run {
-            let remove = if replaced.contains(path) { replaced_files::remove } else { purge::remove };
             remove(path).map_err(|e| e.to_string())?;
         }
         let path = path.display().to_string();
@@ -63,20 +122,7 @@ pub(super) fn execute(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, F
         // Continues if the reader has closed the pipe, so that all files are deleted.
         line(out, text)?;
     }
-    if old.is_empty() && !args.json {
-        line(
-            out,
-            format!(
-                "nothing to remove: the newest {} snapshots and their logs are kept, and there are no older files",
-                args.keep
-            ),
-        )?;
-    }
-    if !replaced.is_empty() && !args.replaced && !args.json {
-        let count = replaced.len();
-        line(out, format!("kept the data that was set aside (directories: {count}); --replaced removes it"))?;
-    }
-    Ok(CheckStatus::Ok)
+    Ok(())
 }
 
 fn replaced_folders(folders: &Folders) -> Result<Vec<PathBuf>, FileError> {

@@ -1,6 +1,6 @@
 //! `zebu snapshot dump`, `verify`, `diff` and `build`.
 
-use super::{CheckStatus, Failed, end, files_among, line, progress, show};
+use super::{CheckStatus, Failed, Part, end, files_among, line, location, progress, show};
 use crate::cmd::cli::show::{acl_json, data_json};
 use serde_json::{Value, json};
 use std::io::Write;
@@ -36,8 +36,8 @@ enum Action {
     },
     /// Verify the checksums of snapshots by reading each file to its end. The exit code is 1 if a snapshot is unusable.
     Verify {
-        /// Snapshot files, or directories with snapshots.
-        #[arg(required = true, value_name = "FILE|DIR")]
+        /// Snapshot files, directories with snapshots, or a server's zoo.cfg.
+        #[arg(required = true, value_name = "FILE|DIR|ZOO_CFG")]
         paths: Vec<PathBuf>,
         /// Print one JSON object per file.
         #[arg(long)]
@@ -116,6 +116,10 @@ fn write_frames(out: &mut dyn Write, tree: &Tree, compression: Compression) -> s
 }
 
 fn read(path: &Path) -> Result<SnapshotFacts, Failed> {
+    if location::is_location(path) {
+        let path = path.display();
+        return Err(format!("{path} is not a snapshot file; `zebu backup FILE --from {path}` makes one from its data"));
+    }
     SnapshotFacts::gather(path).map_err(|why| format!("{}: {why}", path.display()))
 }
 
@@ -151,9 +155,7 @@ fn dump(out: &mut dyn Write, path: &Path, json: bool) -> Result<CheckStatus, Fai
 }
 
 fn verify(out: &mut dyn Write, paths: &[PathBuf], json: bool) -> Result<CheckStatus, Failed> {
-    let all = files_among(paths, "snapshot", |folder| {
-        Ok(files::snapshots(folder)?.into_iter().map(|(.., path)| path).collect())
-    })?;
+    let all = files_among(paths, Part::Snapshots)?;
     let bar = progress(all.len());
     let mut status = CheckStatus::Ok;
     for path in all {

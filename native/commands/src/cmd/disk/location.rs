@@ -1,0 +1,115 @@
+//! Finds the files of a server, for every command that takes a data directory or a `zoo.cfg`.
+
+use std::fs::File;
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+use zebu_protocol::disk::names;
+use zebu_server::config_file::{ConfigError, DataDirs, properties};
+use zebu_server::store::dir_marker;
+use zebu_server::store::inspect::{Folders, NoData};
+use zebu_server::support::files::{self, FileError};
+
+/// A larger file is not taken for a configuration by its content.
+const MAX_CONFIG: u64 = 1 << 20;
+
+/// The files of one server.
+#[derive(Debug)]
+pub struct Location {
+    pub folders: Folders,
+    /// `autopurge.snapRetainCount`, if a `zoo.cfg` was given.
+    pub retain: Option<usize>,
+}
+
+/// Why the files, or a part of them, can't be found.
+#[derive(Debug, thiserror::Error)]
+pub enum LocationError {
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+    #[error(transparent)]
+    NoData(#[from] NoData),
+    #[error(transparent)]
+    File(#[from] FileError),
+    #[error(
+        "{}: {key} is {}, which has no data. Run this command on that server{}",
+        .file.display(), .dir.display(), if .dir.is_relative() { ", in the directory where it is started" } else { "" }
+    )]
+    NamesNoData { file: PathBuf, key: &'static str, dir: PathBuf },
+    #[error("{} is a single snapshot or log; give its directory, or the server's zoo.cfg", .0.display())]
+    SingleFile(PathBuf),
+    #[error(
+        "{} doesn't have this server's logs; give its zoo.cfg, or its dataLogDir with --log-dir. If these are the right \
+         logs, remove the file zebu.server beside the snapshots. If they are lost, restore the newest snapshot file, \
+         which lacks the last transactions", .0.display()
+    )]
+    LogsElsewhere(PathBuf),
+    #[error(
+        "{} doesn't have this server's snapshots, since it is a dataLogDir; give the zoo.cfg, or the dataDir and \
+         --log-dir", .0.display()
+    )]
+    SnapshotsElsewhere(PathBuf),
+}
+
+impl Location {
+    /// `path` is a `zoo.cfg`, a directory with one, a `dataDir` or its `version-2`.
+    pub fn find(path: &Path, log_dir: Option<&Path>) -> Result<Location, LocationError> {
+        let is_file = path.metadata().map_err(FileError::new("can't open", path))?.is_file();
+        if is_file && has_name_of_data(path) {
+            return Err(LocationError::SingleFile(path.into()));
+        }
+        if is_file {
+            return Location::of_config(path, log_dir);
+        }
+
+        let inside = path.join("zoo.cfg");
+        if Folders::find(path, None).is_err() && inside.is_file() {
+            return Location::of_config(&inside, log_dir);
+        }
+        Ok(Location { folders: Folders::find(path, log_dir)?, retain: None })
+    }
+
+    fn of_config(file: &Path, log_dir: Option<&Path>) -> Result<Location, LocationError> {
+        let DataDirs { data, logs, retain } = DataDirs::read(file)?;
+        let folder = |key, dir: PathBuf| match Folders::find(&dir, None) {
+            Ok(found) => Ok(found.snapshots),
+            Err(_) => Err(LocationError::NamesNoData { file: file.into(), key, dir }),
+        };
+
+        let snapshots = folder("dataDir", data)?;
+        let logs = match log_dir {
+            Some(given) => Folders::find(given, None)?.logs,
+            None => folder("dataLogDir", logs)?,
+        };
+        Ok(Location { folders: Folders { snapshots, logs }, retain: Some(retain) })
+    }
+
+    /// Fails if the folders show that the server's snapshots or logs are somewhere else.
+    pub fn require_whole(&self) -> Result<(), LocationError> {
+        let Folders { snapshots, logs } = &self.folders;
+        if dir_marker::has_snapshots_elsewhere(snapshots)? && !files::logs(snapshots)?.is_empty() {
+            return Err(LocationError::SnapshotsElsewhere(snapshots.clone()));
+        }
+        if dir_marker::has_logs_elsewhere(snapshots, logs)? {
+            return Err(LocationError::LogsElsewhere(logs.clone()));
+        }
+        Ok(())
+    }
+}
+
+/// Whether `path` stands for the files of a server, where a single snapshot or log is accepted too.
+pub fn is_location(path: &Path) -> bool {
+    path.is_dir() || (path.is_file() && !has_name_of_data(path) && is_config(path))
+}
+
+fn has_name_of_data(file: &Path) -> bool {
+    file.file_name().and_then(|name| names::parse(name.to_str()?)).is_some()
+}
+
+/// A copy of a snapshot or a log may have any name, but is no valid text. If the file can't be read, the command says so.
+fn is_config(file: &Path) -> bool {
+    let mut bytes = Vec::new();
+    let read = File::open(file).and_then(|file| file.take(MAX_CONFIG).read_to_end(&mut bytes));
+    let names_data = |entries: Vec<properties::Entry>| entries.iter().any(|entry| entry.key == "dataDir");
+
+    let has_its_name = file.extension().is_some_and(|extension| extension == "cfg");
+    has_its_name || (read.is_ok() && properties::parse(file, &bytes).is_ok_and(names_data))
+}

@@ -1,0 +1,34 @@
+//! What the tools for data directories need from `zoo.cfg`.
+
+use super::error::ConfigError;
+use super::keys::Keys;
+use super::{parse, properties, storage};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// Where a server has its files, and how many it keeps.
+#[derive(Debug)]
+pub struct DataDirs {
+    /// `dataDir`.
+    pub data: PathBuf,
+    /// `dataLogDir`, or else `dataDir`.
+    pub logs: PathBuf,
+    /// `autopurge.snapRetainCount`.
+    pub retain: usize,
+}
+
+impl DataDirs {
+    /// Reads only these keys. So the file may have others that a server refuses, or name key stores that this user
+    /// can't read.
+    ///
+    /// # Errors
+    /// The file can't be read, or one of these keys is wrong.
+    pub fn read(file: &Path) -> Result<DataDirs, ConfigError> {
+        let bytes = fs::read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })?;
+        let entries = properties::parse(file, &bytes)?;
+
+        let mut keys = Keys::new(file, &entries);
+        let (data, logs) = parse::directories(&mut keys)?;
+        Ok(DataDirs { data, logs, retain: storage::snap_retain(&mut keys)? })
+    }
+}

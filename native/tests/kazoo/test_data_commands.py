@@ -1,0 +1,120 @@
+"""Every command that takes a data directory also takes the zoo.cfg, and removes only what it was asked to."""
+
+import re
+import shutil
+import subprocess
+
+from command_line import zebu
+from ensemble import Ensemble, EnsembleTest, wait_for
+
+# The commands that read a server's files; SOURCE stands for them, and NEW for a new file.
+COMMANDS = {
+    "data verify": "SOURCE",
+    "log dump": "SOURCE",
+    "log verify": "SOURCE",
+    "snapshot verify": "SOURCE",
+    "purge": "SOURCE --dry-run",
+    "backup": "NEW --from SOURCE",
+    "restore": "SOURCE TARGET",
+}
+# How the help names such an argument. `zebu lab --data` has its tests in Rust.
+DATA_ARGUMENT = re.compile(r"DATADIR|DATALOGDIR|DIR\|ZOO_CFG")
+KEPT = 5
+
+
+def commands_with_a_data_directory(words=()):
+    text = zebu(*words, "--help").stdout
+    listed = re.findall(r"^  ([a-z]+)  ", text, re.MULTILINE) if not words or "Commands:" in text else []
+    if not listed:
+        return {" ".join(words)} if DATA_ARGUMENT.search(text) else set()
+    return {found for word in listed if word != "help" for found in commands_with_a_data_directory((*words, word))}
+
+
+class DataCommands(EnsembleTest):
+    @classmethod
+    def setUpClass(cls):
+        settings = {"snapCount": 10, "autopurge.snapRetainCount": KEPT, "dataLogDir": lambda one: one.folder / "logs"}
+        cls.ensemble = Ensemble(cls.__name__, size=1, **settings)
+        cls.addClassCleanup(cls.ensemble.close)
+        cls.server = cls.ensemble[1]
+
+        client = cls.ensemble.start().client()
+        client.create("/data")
+        folder = cls.server.folder / "version-2"
+        wait_for("there are old files", lambda: client.set("/data", b"x") and len(list(folder.glob("snap*"))) > 9)
+        client.stop()
+        cls.server.stop()
+
+    def setUp(self):
+        self.folder = self.ensemble.folder / self._testMethodName
+        self.data, self.logs, self.config = self.folder / "data", self.folder / "logs", self.folder / "conf/zoo.cfg"
+        shutil.copytree(self.server.folder / "version-2", self.data / "version-2")
+        shutil.copytree(self.server.folder / "logs", self.logs)
+        self.config.parent.mkdir()
+        # Saved by Notepad, with a key that a server refuses.
+        lines = [f"dataDir={self.data}", f"dataLogDir={self.logs}", f"autopurge.snapRetainCount={KEPT}", "oraclePath=x"]
+        self.config.write_text("\r\n".join(lines), encoding="utf-8-sig")
+        self.runs = 0
+
+    def run_on(self, command, source):
+        self.runs += 1
+        new = self.folder / f"new{self.runs}"
+        target = self.folder / f"target{self.runs}.cfg"
+        target.write_text(f"dataDir={new}\nclientPort=2181\n")
+        names = {"SOURCE": source, "NEW": new, "TARGET": target}
+        return zebu(*command.split(), *(names.get(word, word) for word in COMMANDS[command].split()))
+
+    def files(self):
+        return sorted(file.name for file in self.folder.glob("*/version-2/*") if file.name[:4] in ("snap", "log."))
+
+    def test_the_list_has_every_command(self):
+        self.assertEqual(commands_with_a_data_directory() - {"lab"}, set(COMMANDS))
+
+    def test_each_takes_the_configuration(self):
+        other_name = shutil.copy(self.config, self.folder / "zookeeper.properties")
+        for command in COMMANDS:
+            for source in (self.config, self.config.parent, other_name):
+                done = self.run_on(command, source)
+                self.assertEqual((done.returncode, done.stderr), (0, ""), f"{command} {source}")
+
+    def test_each_names_the_part_that_it_cant_find(self):
+        for source, part, complete in [(self.data, "log", "snapshot"), (self.logs, "snapshot", "log")]:
+            for command in COMMANDS:
+                done = self.run_on(command, source)
+                if command.startswith(complete):
+                    self.assertEqual(done.returncode, 0, f"{command} {source}")
+                else:
+                    self.assertNotEqual(done.returncode, 0, f"{command} {source}")
+                    self.assertRegex(done.stderr, f"{part}.*zoo.cfg", f"{command} {source}")
+
+    def test_purge_keeps_as_many_snapshots_as_the_server(self):
+        self.assertEqual(zebu("purge", self.config).returncode, 0)
+        self.assertEqual(len(list(self.data.glob("version-2/snapshot.*"))), KEPT)
+        self.assertFalse((self.logs / "version-2/log.100000001").exists())
+        self.assertEqual(zebu("data", "verify", self.config).returncode, 0)
+
+    def test_removing_replaced_data_removes_nothing_else(self):
+        replaced = [folder / "version-2/replaced-by.1" for folder in (self.data, self.logs)]
+        for folder in replaced:
+            folder.mkdir()
+        before = self.files()
+
+        self.assertEqual(zebu("purge", "--replaced", self.config).returncode, 0)
+        self.assertEqual((self.files(), [folder.exists() for folder in replaced]), (before, [False, False]))
+
+    def test_purge_leaves_the_logs_of_another_server(self):
+        (self.logs / "version-2/zebu.server").write_text("2\n")
+        before = list(self.logs.glob("version-2/log.*"))
+
+        done = zebu("purge", self.data, "--log-dir", self.logs)
+        self.assertEqual((done.returncode, list(self.logs.glob("version-2/log.*"))), (2, before))
+
+    def test_a_reader_of_a_purged_file_gets_it_whole(self):
+        oldest, size = self.data / "version-2/snapshot.0", 40 << 20
+        with open(oldest, "r+b") as file:
+            file.truncate(size)
+
+        with subprocess.Popen(["cat", oldest], stdout=subprocess.PIPE) as reader:
+            begun = reader.stdout.read(1)
+            zebu("purge", self.config)
+            self.assertEqual((oldest.exists(), len(begun + reader.stdout.read())), (False, size))
