@@ -1,12 +1,14 @@
 """Routine work doesn't fill the disk, and a server on a full disk makes room."""
 
 import contextlib
+import functools
 import os
-import subprocess
 import threading
 
+from command_line import zebu
 from ensemble import PATIENCE, Ensemble, EnsembleTest, synced, wait_for
 from kazoo.exceptions import KazooException
+from scarcity import is_refusing, mount_disk
 
 
 def lock_and_release(client, times):
@@ -64,13 +66,34 @@ class DiskSpace(EnsembleTest):
             self.ensemble.start()
         self.expect_nothing_set_aside()
 
+    def test_a_leader_with_an_unacknowledged_write_keeps_only_that(self):
+        self.begin(3, snapCount=100, commitLogCount=10, snapshotSizeFactor=-1)
+        self.ensemble.start().client().create("/state")
+        # With few writes meanwhile its log is truncated, and with many it gets a snapshot.
+        for writes in (1, 100):
+            leader, followers = self.ensemble.leader(), self.ensemble.followers()
+            client = self.ensemble.client(leader)
+            client.set("/state", b"acknowledged")
+            for follower in followers:
+                follower.pause()
+            client.set_async("/state", b"dropped%d" % writes)
+            wait_for("it is logged", functools.partial(has_logged, leader.config, f"dropped{writes}"))
+            for server in [*followers, leader]:
+                server.kill()
+            client.stop()
+
+            for follower in followers:
+                follower.start()
+            lock_and_release(self.ensemble.client(*followers), writes)
+            self.ensemble.start()
+            kept = max(leader.folder.glob("version-2/replaced-by.*"))
+            self.assertEqual([file.name[:4] for file in kept.iterdir()], ["log."])
+            self.assertTrue(has_logged(kept, f"dropped{writes}"))
+
     def test_a_server_on_a_full_disk_purges_before_it_writes(self):
         self.begin(1, snapCount=20)
         server, disk = self.ensemble[1], self.ensemble[1].folder / "version-2"
-        disk.mkdir()
-        if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=16m", "disk", disk], check=False).returncode:
-            self.skipTest("needs the right to mount a file system")
-        self.addCleanup(subprocess.run, ["umount", "--lazy", disk], check=True)
+        mount_disk(self, disk, 16)
 
         client = self.ensemble.start().client()
         client.create("/data")
@@ -83,9 +106,14 @@ class DiskSpace(EnsembleTest):
         self.ensemble.configure(server, {"snapCount": 20, "autopurge.purgeInterval": 1})
         client = self.ensemble.start().client()
         (disk / "other").unlink()
+        wait_for("there is room", lambda: not is_refusing(server))
         # The interval is far from over, but the disk is small.
         oldest = snapshots(disk)[0]
         wait_for("the server purges again", lambda: client.set("/data", b"") and not oldest.exists())
+
+
+def has_logged(place, text):
+    return text in zebu("log", "dump", place).stdout
 
 
 def snapshots(folder):

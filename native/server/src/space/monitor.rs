@@ -25,6 +25,9 @@ use zebu_protocol::server::ReadStore as _;
 /// The longest time between two measurements.
 const INTERVAL: Duration = Duration::from_millis(500);
 
+/// The same while writes are refused.
+const SHORT_INTERVAL: Duration = Duration::from_millis(100);
+
 /// About the memory that a znode needs in addition to its size in a snapshot.
 const ZNODE_OVERHEAD: u64 = 128;
 
@@ -113,7 +116,8 @@ impl Worker {
             }
 
             let mut state = space.state.lock();
-            let pause = self.purges.interval.map_or(INTERVAL, |interval| interval.min(INTERVAL));
+            let pause = if self.findings.shortage().is_some() { SHORT_INTERVAL } else { INTERVAL };
+            let pause = self.purges.interval.map_or(pause, |interval| interval.min(pause));
             space.changed.wait_while_for(&mut state, |state| !state.is_measurement_wanted && !state.is_stopped, pause);
             if state.is_stopped {
                 return;

@@ -1,0 +1,120 @@
+"""An ensemble that is short of disk or memory refuses growth, stays up, and recovers by itself."""
+
+import json
+import os
+import pathlib
+
+from command_line import zebu
+from ensemble import PATIENCE, Ensemble, EnsembleTest, wait_for
+from kazoo.exceptions import BadArgumentsError, NodeExistsError
+from kazoo.security import make_acl
+from scarcity import Filler, is_refusing, mount_disk
+
+AUTOPURGE = {"autopurge.purgeInterval": 1}
+
+
+class Scarcity(EnsembleTest):
+    def begin(self, disks, observers=0, **settings):
+        """One server for each size of a disk in MiB; None for a large disk."""
+        self.ensemble = Ensemble(self._testMethodName, size=len(disks), observers=observers, **settings)
+        for server, mib in zip(self.ensemble.servers.values(), disks, strict=True):
+            if mib:
+                mount_disk(self, server.folder / "version-2", mib)
+        self.addCleanup(self.ensemble.close)
+        return self.ensemble.start()
+
+    def fill_and_recover(self, filler, rounds=2):
+        for _ in range(rounds):
+            filler.fill()
+            self.assertTrue(self.ensemble.client().exists(filler.created[-1]), "sessions and reads go on")
+            filler.delete_most()
+            filler.await_room()
+
+        for server in self.ensemble.servers.values():
+            self.assertTrue(server.alive(), f"server {server.id}")
+            self.assertEqual(filler.lost(self.ensemble.client(server)), set())
+
+    def test_large_values_fill_small_disks(self):
+        ensemble = self.begin([48, 48, 48], **AUTOPURGE)
+        self.fill_and_recover(Filler(ensemble.client(ensemble.followers()[0]), 500_000, 30), rounds=3)
+        self.assertTrue(ensemble.log_lines("is short of disk"))
+
+    def test_small_values_fill_small_disks(self):
+        ensemble = self.begin([10, 10, 10], snapCount=500, **AUTOPURGE)
+        self.fill_and_recover(Filler(ensemble.client(), 1000, 200))
+
+    def test_the_smallest_disk_of_a_voter_limits_the_ensemble_until_it_stops(self):
+        ensemble = self.begin([32, None, None], **AUTOPURGE)
+        filler = Filler(ensemble.client(ensemble[2]), 200_000, 5)
+        self.fill_and_recover(filler, rounds=1)
+
+        filler.fill()
+        ensemble[2].wait_for_log("Server 1 is short of disk")
+        self.assertEqual(json.loads(ensemble[1].four_letters("hlth"))["short_of"], "disk")
+        ensemble[1].stop()
+        filler.await_room()
+
+    def test_values_fill_the_memory(self):
+        limit_kib = 160 << 10
+        ensemble = self.begin([None, None, None], memoryLimitInKb=limit_kib, forceSync="no")
+        self.fill_and_recover(Filler(ensemble.client(), 100_000, 20))
+
+        self.assertTrue(ensemble.log_lines("is short of memory"))
+        for server in ensemble.servers.values():
+            status = pathlib.Path(f"/proc/{server.process.pid}/status").read_text()
+            self.assertLess(int(status.partition("VmHWM:")[2].split()[0]), limit_kib)
+
+    def test_a_small_tree_is_updated_without_end(self):
+        client = self.begin([40], **AUTOPURGE).client()
+        client.create("/state", value := os.urandom(100_000))
+        for _ in range(1500):
+            client.set("/state", value)
+
+        self.assertGreaterEqual(len(list(self.ensemble[1].folder.glob("version-2/snapshot.*"))), 3)
+        self.assertEqual(self.ensemble.log_lines("WARN"), [])
+
+    def test_without_autopurge_nothing_is_removed_until_the_operator_purges(self):
+        server = self.begin([24])[1]
+        client = self.ensemble.client()
+        client.create("/state", value := os.urandom(100_000))
+        with self.assertRaises(BadArgumentsError):
+            for _ in range(1000):
+                client.set("/state", value)
+
+        server.wait_for_log("run `zebu purge ZOO_CFG`")
+        self.assertTrue((server.folder / "version-2/snapshot.0").exists())
+        self.assertEqual(zebu("purge", server.config).returncode, 0)
+        wait_for("writes go on", lambda: not is_refusing(server))
+        client.set("/state", value)
+
+    def test_only_growth_is_refused_and_refusals_are_not_logged(self):
+        server = self.begin([40], **AUTOPURGE)[1]
+        client = self.ensemble.client()
+        client.create("/small", b"12345")
+        Filler(client, 100_000, 1).fill()
+
+        def multi():
+            transaction = client.transaction()
+            transaction.delete("/small")
+            transaction.create("/new")
+            return transaction.commit()
+
+        long_acl = [make_acl("ip", f"10.0.0.{host}", all=True) for host in range(50)]
+        before = server.zxid()
+        for refused in [
+            lambda: client.create("/new"),
+            lambda: client.create("/small", sequence=True),
+            lambda: client.create("/new", ephemeral=True),
+            lambda: client.set("/small", b"123456"),
+            lambda: client.set_acls("/small", long_acl),
+            multi,
+        ]:
+            self.assertRaises(BadArgumentsError, refused)
+        self.assertEqual(server.zxid(), before)
+
+        self.assertRaises(NodeExistsError, client.create, "/small")
+        requests = [client.set_async("/small", data) for data in (b"abcde", b"too long", b"abc")]
+        self.assertEqual(requests[2].get(timeout=PATIENCE).version, 2)
+        self.assertEqual([request.successful() for request in requests], [True, False, True])
+        client.set_acls("/small", [make_acl("world", "anyone", read=True)])
+        client.delete("/small")
