@@ -20,8 +20,11 @@ use zebu_server::support::clock::Clock;
 use zebu_server::support::entropy;
 use zebu_server::tls::ClientTls;
 
-/// The longest frame accepted from a server. Lists of children may be longer than frames that servers accept.
-const MAX_FRAME: usize = 64 << 20;
+/// The longest frame accepted before there is a session. The text of another protocol reads as a greater length.
+const MAX_FIRST_FRAME: usize = 64 << 20;
+
+/// The longest frame in a session. A list of children has no limit but its length field.
+const MAX_FRAME: usize = i32::MAX as usize;
 
 type Pending<T> = Option<Pin<Box<dyn Future<Output = T> + Send>>>;
 
@@ -270,7 +273,8 @@ impl Runner {
 
     fn on_bytes(&mut self) {
         while let Some(socket) = &mut self.socket {
-            let frame: Bytes = match split_frame(&mut socket.input, MAX_FRAME) {
+            let most = if self.connector.client().is_served() { MAX_FRAME } else { MAX_FIRST_FRAME };
+            let frame: Bytes = match split_frame(&mut socket.input, most) {
                 Ok(Some(frame)) => frame,
                 Ok(None) => return,
                 Err(error) => {
