@@ -153,7 +153,7 @@ class Backups(BackupTest):
         self.zebu("cli", "-s", server.address, "--auth", "digest:root:a b", "setAcl", "/", "auth::cdrwa")
         ports = (*free_ports(1), server.client_port, admin_port(server))
         backup = ("backup", server.folder / "backup", "-s", ",".join(f"127.0.0.1:{port}" for port in ports))
-        self.assertRegex(self.zebu(*backup, code=1), "can't connect.*\n.*no valid HTTP response.*\n.*access denied")
+        self.assertRegex(self.zebu(*backup, code=1), "can't connect.*\n.*this is a client port.*\n.*access denied")
         (server.folder / "auth").write_text("digest:root:a b\n")
         self.assertIn("digest matches", self.zebu(*backup, "--auth-file", server.folder / "auth"))
 

@@ -1,6 +1,7 @@
 //! Downloads a snapshot from the AdminServer of Zebu, or of Apache ZooKeeper 3.9 and later.
 
 use crate::client::http::{next_bytes, reason, send};
+use crate::client::server_status::{ServerStatus, StatusError};
 use axum::body::{Body, to_bytes};
 use axum::http::{HeaderValue, Request, Response, StatusCode, Uri, header};
 use std::fmt;
@@ -10,10 +11,14 @@ use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::time::error::Elapsed;
 use tokio::time::timeout;
+use zebu_client::client::HostPort;
 use zebu_server::tls::ClientTls;
 
 /// How long connecting may take, so that the next server is tried soon.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How long a client port may take to answer a four-letter word.
+const WORD_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The longest response with JSON that is read.
 const MAX_JSON: usize = 64 << 10;
@@ -73,6 +78,15 @@ pub enum DownloadError {
          server trusts"
     )]
     Http(axum::Error),
+    #[error(
+        "this is a client port, but snapshots come from the AdminServer; give -s the port in admin.serverPort (8080 by \
+         default, 8081 in `zebu demo`)"
+    )]
+    ClientPort,
+    #[error(
+        "this is not an AdminServer; give -s the port in admin.serverPort (`zebu demo` has 8081, and its lab 8080)"
+    )]
+    OtherService,
     #[error("the server did not respond in time")]
     Timeout(#[from] Elapsed),
     #[error("access denied ({0}); use --auth-file with an identity that has all permissions on the znode /")]
@@ -103,8 +117,14 @@ impl AdminClient {
     /// # Errors
     /// See [`DownloadError`].
     pub async fn snapshot(&self, url: &AdminUrl, out: &mut impl Write) -> Result<(), DownloadError> {
-        if self.json(self.get(url, "is_read_only").await?).await?["read_only"] == true {
-            return Err(DownloadError::ReadOnly);
+        let response = match self.get(url, "is_read_only").await {
+            Err(DownloadError::Http(_)) if self.is_client_port(url).await => return Err(DownloadError::ClientPort),
+            response => response?,
+        };
+        match self.json(response).await?["read_only"].as_bool() {
+            Some(false) => {}
+            Some(true) => return Err(DownloadError::ReadOnly),
+            None => return Err(DownloadError::OtherService),
         }
         let response = self.get(url, "snapshot?streaming=true").await?;
         let size = response.headers().get("snapshot_size").and_then(|size| size.to_str().ok()?.parse().ok());
@@ -122,6 +142,13 @@ impl AdminClient {
             out.write_all(&piece).map_err(DownloadError::Write)?;
         }
         if received == expected { Ok(()) } else { Err(DownloadError::Incomplete { received, expected }) }
+    }
+
+    /// The other commands take client ports. The AdminServer's port is not guessed, since it would get the credentials.
+    async fn is_client_port(&self, url: &AdminUrl) -> bool {
+        let address = HostPort { host: url.host.trim_matches(['[', ']']).into(), port: url.port };
+        let status = ServerStatus::ask_briefly(address, self.tls.clone(), WORD_TIMEOUT).await;
+        matches!(status, Ok(_) | Err(StatusError::NotServing | StatusError::NotAllowed))
     }
 
     /// The fields of a successful response. AdminServer reports some errors with the status 200.
