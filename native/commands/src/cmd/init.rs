@@ -20,7 +20,7 @@ pub struct Args {
     dir: PathBuf,
     /// All servers of the ensemble. Give the same list, in the same order, on every server. Without this option, the
     /// server is standalone.
-    #[arg(long, value_name = "HOST,…", value_delimiter = ',', requires = "id")]
+    #[arg(short, long, alias = "server", value_name = "HOST,…", value_delimiter = ',', requires = "id")]
     servers: Vec<String>,
     /// Id of this server: its position in --servers, starting at 1.
     #[arg(long, value_name = "N", requires = "servers")]

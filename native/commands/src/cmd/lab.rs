@@ -32,7 +32,7 @@ pub struct Args {
     file: Option<PathBuf>,
     /// Watch running servers, of Zebu or of Apache. Give AdminServer or client addresses; the port defaults to 8080. One
     /// is enough if the other members use the same port.
-    #[arg(short, long, group = "source", value_name = "HOST:PORT,…", value_delimiter = ',', value_parser = admin_address)]
+    #[arg(short, long, alias = "server", group = "source", value_name = "HOST:PORT,…", value_delimiter = ',', value_parser = admin_address)]
     servers: Vec<HostPort>,
     /// Open a server's recording: one file, or the directory set as recording.dir in zoo.cfg. Repeat the option for
     /// each server.

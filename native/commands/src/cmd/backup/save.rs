@@ -48,7 +48,14 @@ pub struct Args {
     #[arg(long, value_name = "TIME", group = "until", value_parser = time::parse)]
     until_time: Option<Timestamp>,
     /// Comma-separated AdminServer addresses (host:port or URL). They are tried in order until a backup succeeds.
-    #[arg(short, long, value_name = "HOST:PORT,…", value_delimiter = ',', default_value = "127.0.0.1:8080")]
+    #[arg(
+        short,
+        long,
+        alias = "servers",
+        value_name = "HOST:PORT,…",
+        value_delimiter = ',',
+        default_value = "127.0.0.1:8080"
+    )]
     server: Vec<AdminUrl>,
     /// File with an identity that has all permissions on the root znode, for example digest:user:password
     /// [default: authenticate by IP address]

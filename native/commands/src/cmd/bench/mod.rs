@@ -63,7 +63,14 @@ The exit code is 1 if the benchmark could not be completed.";
 #[derive(Debug, clap::Args)]
 struct Common {
     /// Comma-separated servers.
-    #[arg(short, long, value_name = "HOST:PORT,…", default_value = "localhost:2181", conflicts_with = "compare")]
+    #[arg(
+        short,
+        long,
+        alias = "servers",
+        value_name = "HOST:PORT,…",
+        default_value = "localhost:2181",
+        conflicts_with = "compare"
+    )]
     server: ConnectString,
     /// Compare two ensembles, each given as comma-separated servers.
     #[arg(long, num_args = 2, value_names = ["A", "B"])]

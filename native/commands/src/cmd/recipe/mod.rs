@@ -30,7 +30,7 @@ pub struct Args {
     #[arg(value_name = "PATH", required = true, num_args = 1..)]
     words: Vec<String>,
     /// Comma-separated servers, with an optional chroot path.
-    #[arg(short, long, value_name = "HOST:PORT,…/CHROOT", default_value = "localhost:2181")]
+    #[arg(short, long, alias = "servers", value_name = "HOST:PORT,…/CHROOT", default_value = "localhost:2181")]
     server: ConnectString,
     /// Session timeout in milliseconds. It also limits the wait for the first connection.
     #[arg(long, value_name = "MS", default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..))]
@@ -75,6 +75,10 @@ After losing a lock, Zebu exits with code 75. After losing the leadership, Zebu 
 
 Without a command, Zebu prints the recipe's events until you press Ctrl-C.";
 
+/// The recipes by their names on the command line, which has some of its own.
+const RECIPES: &str = "lock, queue-lock, shared-lock, election, member, members, config, naming, queue, barrier, \
+                       double-barrier, collector, assigner";
+
 /// The exit code when a lock was lost (EX_TEMPFAIL: try again later).
 const LOST: u8 = 75;
 
@@ -115,7 +119,10 @@ pub fn run(args: Args) -> ExitCode {
 }
 
 fn prepare(args: &Args) -> Result<(Spec, Options), String> {
-    let spec = spec(args).map_err(|error| error.to_string())?;
+    let spec = spec(args).map_err(|error| match error {
+        SpecError::UnknownRecipe(name) => format!("unknown recipe \"{name}\"; available: {RECIPES}"),
+        other => other.to_string(),
+    })?;
     let options = Options {
         to: args.server.clone(),
         timeout: Duration::from_millis(args.timeout.into()),

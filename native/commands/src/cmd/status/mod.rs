@@ -24,6 +24,9 @@ pub struct Args {
     /// Client addresses of the servers, separated by commas.
     #[arg(value_name = "HOST:PORT,…", default_value = "localhost:2181")]
     servers: ConnectString,
+    /// The same, as an option.
+    #[arg(short, long, alias = "servers", value_name = "HOST:PORT,…", conflicts_with = "servers")]
+    server: Option<ConnectString>,
     /// Refresh the status every SECONDS seconds (default: 2) until you press Ctrl-C.
     #[arg(long, value_name = "SECONDS", num_args = 0..=1, require_equals = true, default_missing_value = "2",
           value_parser = clap::value_parser!(u64).range(1..))]
@@ -88,12 +91,13 @@ fn execute(args: &Args) -> Result<Answer, String> {
     let runtime = runtime.map_err(|error| format!("can't start the async runtime: {error}"))?;
     runtime.block_on(async {
         loop {
-            let asked: Vec<(HostPort, JoinHandle<Result<ServerStatus, StatusError>>)> = (args.servers.hosts.iter())
-                .map(|host| {
-                    let ask = ServerStatus::ask(host.clone(), tls.clone(), inquiry.limit);
-                    (host.clone(), task::spawn(ask))
-                })
-                .collect();
+            let asked: Vec<(HostPort, JoinHandle<Result<ServerStatus, StatusError>>)> =
+                (args.server.as_ref().unwrap_or(&args.servers).hosts.iter())
+                    .map(|host| {
+                        let ask = ServerStatus::ask(host.clone(), tls.clone(), inquiry.limit);
+                        (host.clone(), task::spawn(ask))
+                    })
+                    .collect();
             let mut servers = Vec::new();
             for (host, status) in asked {
                 servers.push((host, status.await.map_err(|error| error.to_string())?));
