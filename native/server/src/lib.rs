@@ -52,4 +52,4 @@ pub mod tls;
 
 #[doc(hidden)]
 pub use embedded::FreePort;
-pub use embedded::{Ensemble, EnsembleBuilder, Error, Server};
+pub use embedded::{Ensemble, EnsembleBuilder, Error, Server, TlsFiles};

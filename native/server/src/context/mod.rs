@@ -51,6 +51,8 @@ pub enum OwnerRequest {
     Store(StoreRequest),
     /// Stop the server.
     Shutdown,
+    /// Stop it at once, like a process that is killed.
+    Kill,
 }
 
 impl fmt::Debug for OwnerRequest {
@@ -59,6 +61,7 @@ impl fmt::Debug for OwnerRequest {
             OwnerRequest::Inspect(_) => "Inspect",
             OwnerRequest::Store(_) => "Store",
             OwnerRequest::Shutdown => "Shutdown",
+            OwnerRequest::Kill => "Kill",
         })
     }
 }

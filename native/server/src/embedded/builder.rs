@@ -2,10 +2,12 @@
 
 use super::ensemble::{Ensemble, Member};
 use super::error::Error;
+use super::tls_files::TlsFiles;
 use crate::support::files;
 use std::collections::BTreeMap;
 use std::io::Write as _;
-use std::{fs, io};
+use std::path::PathBuf;
+use std::{env, fs, io};
 
 /// Each server takes threads and connections of this one process.
 const MAX_SERVERS: usize = 15;
@@ -24,6 +26,9 @@ const DEFAULTS: [(&str, &str); 8] = [
 
 /// Besides `server.N`, these must differ between the servers or match the ports.
 const RESERVED: [&str; 5] = ["dataDir", "dataLogDir", "clientPort", "clientPortAddress", "dynamicConfigFile"];
+
+/// With TLS, also these.
+const RESERVED_FOR_TLS: [&str; 2] = ["secureClientPort", "secureClientPortAddress"];
 
 impl Ensemble {
     /// Starts this many voters, and returns when they serve clients. [`EnsembleBuilder`] has more options.
@@ -44,6 +49,8 @@ impl Ensemble {
 pub struct EnsembleBuilder {
     voters: usize,
     observers: usize,
+    has_tls: bool,
+    folder: PathBuf,
     settings: BTreeMap<String, String>,
 }
 
@@ -51,12 +58,24 @@ impl EnsembleBuilder {
     /// An ensemble of this many voters. One voter without observers is a standalone server.
     pub fn new(voters: usize) -> EnsembleBuilder {
         let settings = DEFAULTS.map(|(key, value)| (key.into(), value.into())).into();
-        EnsembleBuilder { voters, observers: 0, settings }
+        EnsembleBuilder { voters, observers: 0, has_tls: false, folder: env::temp_dir(), settings }
     }
 
     /// Adds observers. Their ids follow those of the voters.
     pub fn observers(self, observers: usize) -> EnsembleBuilder {
         EnsembleBuilder { observers, ..self }
+    }
+
+    /// Gives each server a second client port with TLS, and makes certificates. This needs the feature `tls`.
+    ///
+    /// See [`Ensemble::secure_addresses`] and [`Ensemble::tls_files`].
+    pub fn tls(self) -> EnsembleBuilder {
+        EnsembleBuilder { has_tls: true, ..self }
+    }
+
+    /// Puts the servers' folders into this existing folder instead of the temporary directory.
+    pub fn in_folder(self, folder: impl Into<PathBuf>) -> EnsembleBuilder {
+        EnsembleBuilder { folder: folder.into(), ..self }
     }
 
     /// Sets a key of `zoo.cfg` on all servers. The value needs no escaping.
@@ -66,24 +85,45 @@ impl EnsembleBuilder {
     }
 
     /// Starts all servers, and returns when they serve clients.
-    pub fn start(self) -> Result<Ensemble, Error> {
+    pub fn start(mut self) -> Result<Ensemble, Error> {
         let size = self.voters.saturating_add(self.observers);
         if self.voters == 0 || size > MAX_SERVERS {
             return Err(Error::Size { most: MAX_SERVERS });
         }
-        if let Some(key) = self.settings.keys().find(|key| RESERVED.contains(&&key[..]) || key.starts_with("server.")) {
+        if let Some(key) = self.settings.keys().find(|key| self.is_reserved(key)) {
             return Err(Error::ReservedSetting(key.clone()));
         }
 
-        let members = (0..size).map(|_| Member::new()).collect::<io::Result<Vec<_>>>()?;
+        let members = (0..size).map(|_| Member::new(&self.folder, self.has_tls)).collect::<io::Result<Vec<_>>>()?;
+        let tls = self.has_tls.then(|| TlsFiles::create(&self.folder)).transpose()?;
+        tls.iter().for_each(|files| self.use_certificates(files));
         let shared = self.shared_lines(&members);
         for (id, member) in (1..).zip(&members) {
             let folder = member.folder.path();
             fs::write(folder.join("myid"), format!("{id}\n"))?;
-            let text = line("dataDir", &folder.to_string_lossy()) + &shared;
+            let mut text = line("dataDir", &folder.to_string_lossy()) + &shared;
+            if let Some(secure) = member.secure.as_ref().map(|port| port.address()) {
+                text += &line("secureClientPortAddress", &secure.ip().to_string());
+                text += &line("secureClientPort", &secure.port().to_string());
+            }
             files::data_options().create_new(true).open(folder.join("zoo.cfg"))?.write_all(text.as_bytes())?;
         }
-        Ensemble::launch(members)
+        Ensemble::launch(members, tls)
+    }
+
+    fn is_reserved(&self, key: &str) -> bool {
+        RESERVED.contains(&key) || key.starts_with("server.") || (self.has_tls && RESERVED_FOR_TLS.contains(&key))
+    }
+
+    /// Stores that the user has set are kept.
+    fn use_certificates(&mut self, files: &TlsFiles) {
+        let between_servers = self.settings.get("sslQuorum").is_some_and(|value| value.eq_ignore_ascii_case("true"));
+        for prefix in ["ssl"].into_iter().chain(between_servers.then_some("ssl.quorum")) {
+            for (store, file) in [("keyStore", files.server_key_store()), ("trustStore", files.ca())] {
+                let key = format!("{prefix}.{store}.location");
+                self.settings.entry(key).or_insert_with(|| file.to_string_lossy().into());
+            }
+        }
     }
 
     /// The part of `zoo.cfg` that is equal on all servers.

@@ -1,18 +1,24 @@
-//! A local ensemble whose members can be stopped and restarted.
+//! A local ensemble whose members can fail and be restarted.
 
 use super::error::Error;
 use super::free_port::FreePort;
 use super::server::{Server, wait_for};
+use super::sessions::Sessions;
+use super::tls_files::TlsFiles;
 use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
+use std::path::Path;
 use tempfile::TempDir;
+use zebu_protocol::id::SessionId;
+use zebu_protocol::wire::notification::ServerState;
 
 /// Servers on free ports of 127.0.0.1, with ids from 1. Dropping it stops them and deletes their data.
 #[derive(Debug)]
 #[must_use = "the servers stop when the ensemble is dropped"]
 pub struct Ensemble {
     members: Vec<Member>,
+    tls: Option<TlsFiles>,
 }
 
 impl Ensemble {
@@ -29,6 +35,16 @@ impl Ensemble {
     /// The address of one server for clients.
     pub fn address(&self, id: usize) -> Result<SocketAddr, Error> {
         Ok(self.members[self.index(id)?].client.address())
+    }
+
+    /// The addresses for clients with TLS, in the order of the ids. Empty without [TLS](crate::EnsembleBuilder::tls).
+    pub fn secure_addresses(&self) -> Vec<SocketAddr> {
+        self.members.iter().filter_map(|member| member.secure.as_ref()).map(FreePort::address).collect()
+    }
+
+    /// The certificates for clients, if the ensemble has [TLS](crate::EnsembleBuilder::tls).
+    pub fn tls_files(&self) -> Option<&TlsFiles> {
+        self.tls.as_ref()
     }
 
     /// Whether a server has not been stopped.
@@ -52,6 +68,48 @@ impl Ensemble {
         self.members[index].server.take().map_or(Ok(()), Server::stop)
     }
 
+    /// Like [`Ensemble::stop`], but as in a crash: the server doesn't finish the writes that are in progress.
+    pub fn kill(&mut self, id: usize) -> Result<(), Error> {
+        let index = self.index(id)?;
+        self.members[index].server.take().map_or(Ok(()), Server::kill)
+    }
+
+    /// Kills voters, the leader first, until the others are no quorum. Returns when these have noticed it.
+    pub fn lose_quorum(&mut self) -> Result<(), Error> {
+        let leader = self.agreed_leader();
+        for id in leader.into_iter().chain(1..=self.members.len()) {
+            if self.has_quorum() {
+                self.kill(id)?;
+            }
+        }
+
+        // A read-only server has no leader either.
+        let has_leader = |server: &Server| server.context.serving().is_some_and(|it| it.role != ServerState::Looking);
+        wait_for(|| Ok((!self.running().any(has_leader)).then_some(())))
+    }
+
+    /// Starts all servers that don't run, and waits for a leader.
+    pub fn restore_quorum(&mut self) -> Result<(), Error> {
+        self.members.iter_mut().filter(|member| member.server.is_none()).try_for_each(Member::start)?;
+        self.wait_for_leader().map(drop)
+    }
+
+    /// Ends a session as if its timeout had passed, and returns when its ephemeral znodes are gone on all running servers.
+    /// Its client loses its connection, and is told at the next one that the session has expired. This needs a quorum.
+    pub fn expire_session(&mut self, id: i64) -> Result<(), Error> {
+        let session = SessionId(id);
+        if !self.sessions()?.contains(&session) {
+            return Err(Error::UnknownSession(id));
+        }
+        self.expire(&[session].into())
+    }
+
+    /// Like [`Ensemble::expire_session`], for every session that exists now.
+    pub fn expire_all_sessions(&mut self) -> Result<(), Error> {
+        let sessions = self.sessions()?;
+        self.expire(&sessions)
+    }
+
     /// Starts a server again, after stopping it if it runs. If a quorum runs then, this waits for a leader.
     pub fn restart(&mut self, id: usize) -> Result<(), Error> {
         let index = self.index(id)?;
@@ -64,12 +122,40 @@ impl Ensemble {
         Ok(())
     }
 
-    pub(super) fn launch(mut members: Vec<Member>) -> Result<Ensemble, Error> {
+    pub(super) fn launch(mut members: Vec<Member>, tls: Option<TlsFiles>) -> Result<Ensemble, Error> {
         members.iter_mut().try_for_each(Member::start)?;
 
-        let mut ensemble = Ensemble { members };
+        let mut ensemble = Ensemble { members, tls };
         ensemble.wait_for_leader()?;
         Ok(ensemble)
+    }
+
+    fn sessions(&mut self) -> Result<BTreeSet<SessionId>, Error> {
+        wait_for(|| {
+            self.wait_for_leader()?;
+            let known: Option<Vec<Sessions>> = self.running().map(Server::sessions).collect();
+            Ok(known.map(|known| known.iter().flat_map(Sessions::all).collect()))
+        })
+    }
+
+    /// Asks again until no server knows them, since the leader may change.
+    fn expire(&mut self, sessions: &BTreeSet<SessionId>) -> Result<(), Error> {
+        wait_for(|| {
+            let leader = self.wait_for_leader()?;
+            let mut are_gone = true;
+            for (id, member) in (1..).zip(&self.members) {
+                let Some(server) = &member.server else { continue };
+                let Some(known) = server.sessions() else { return Ok(None) };
+
+                for session in known.all().filter(|session| sessions.contains(session)) {
+                    are_gone = false;
+                    if id == leader || known.local.contains(&session) {
+                        server.end_session(session);
+                    }
+                }
+            }
+            Ok(are_gone.then_some(()))
+        })
     }
 
     fn index(&self, id: usize) -> Result<usize, Error> {
@@ -104,15 +190,17 @@ pub(super) struct Member {
     /// The first field, so that it stops before its ports and files are given up.
     server: Option<Server>,
     pub client: FreePort,
+    pub secure: Option<FreePort>,
     pub quorum: FreePort,
     pub election: FreePort,
     pub folder: TempDir,
 }
 
 impl Member {
-    pub fn new() -> io::Result<Member> {
+    pub fn new(parent: &Path, has_tls: bool) -> io::Result<Member> {
         let (client, quorum, election) = (FreePort::find()?, FreePort::find()?, FreePort::find()?);
-        Ok(Member { server: None, client, quorum, election, folder: TempDir::with_prefix("zebu-")? })
+        let secure = has_tls.then(FreePort::find).transpose()?;
+        Ok(Member { server: None, client, secure, quorum, election, folder: TempDir::with_prefix_in("zebu-", parent)? })
     }
 
     fn start(&mut self) -> Result<(), Error> {

@@ -31,6 +31,9 @@ pub enum Error {
         /// The number of servers.
         size: usize,
     },
+    /// No running server knows a session with this id.
+    #[error("there is no session {0:#x}; it may have ended already")]
+    UnknownSession(i64),
     /// Too few voters run to elect a leader.
     #[error("too few voters run to elect a leader; restart one")]
     NoQuorum,

@@ -2,7 +2,7 @@
 
 use super::error::Error;
 use crate::config_file::ZooCfg;
-use crate::context::ServerContext;
+use crate::context::{OwnerRequest, ServerContext};
 use crate::run::{Prepared, ServeError};
 use std::fmt;
 use std::path::Path;
@@ -66,6 +66,13 @@ impl Server {
     /// Stops the server and waits until its ports are closed. If it had failed before, this returns the reason.
     pub fn stop(mut self) -> Result<(), Error> {
         self.shut_down()
+    }
+
+    /// Stops the server without waiting for commits or sending what is left.
+    pub(super) fn kill(mut self) -> Result<(), Error> {
+        let Some((_stop, thread)) = self.running.take() else { return Ok(()) };
+        self.context.owner.request(OwnerRequest::Kill);
+        join(thread)
     }
 
     /// Returns the error of a server that has stopped by itself.

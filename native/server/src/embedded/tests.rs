@@ -28,6 +28,20 @@ fn members_stop_and_restart_in_any_order() {
 }
 
 #[test]
+fn a_quorum_is_lost_and_restored() {
+    let mut ensemble = EnsembleBuilder::new(3).observers(1).start().unwrap();
+    assert!(matches!(ensemble.expire_session(7), Err(Error::UnknownSession(7))));
+
+    ensemble.lose_quorum().unwrap();
+    let running: Vec<usize> = (1..=4).filter(|id| ensemble.is_running(*id).unwrap()).collect();
+    assert!(matches!(running[..], [_, 4]), "{running:?}");
+    assert!(running.iter().all(|id| ask(ensemble.address(*id).unwrap(), "srvr").contains("not currently serving")));
+
+    ensemble.restore_quorum().unwrap();
+    assert!(ensemble.addresses().into_iter().all(|address| ask(address, "srvr").contains("Mode:")));
+}
+
+#[test]
 fn one_voter_is_standalone_and_its_data_is_deleted() {
     let ensemble = EnsembleBuilder::new(1).setting("maxSessionTimeout", 12_345).start().unwrap();
     assert!(ask(ensemble.address(1).unwrap(), "srvr").contains("Mode: standalone"));

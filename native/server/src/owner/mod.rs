@@ -99,12 +99,15 @@ pub fn run(
         admission: Admission::default(),
         halted: None,
         stop_by: None,
+        is_killed: false,
     };
     owner.carry_out();
-    while owner.halted.is_none() && !owner.may_stop() {
+    while owner.halted.is_none() && !owner.is_killed && !owner.may_stop() {
         owner.next_batch();
     }
-    owner.finish();
+    if !owner.is_killed {
+        owner.finish();
+    }
     owner.halted
 }
 
@@ -130,6 +133,7 @@ struct Owner<'a> {
     halted: Option<HaltReason>,
     /// The latest time to stop, once a shutdown was requested.
     stop_by: Option<time::Instant>,
+    is_killed: bool,
 }
 
 impl Owner<'_> {
@@ -247,6 +251,7 @@ impl Owner<'_> {
                 OwnerMessage::Request(OwnerRequest::Shutdown) => {
                     self.stop_by = self.stop_by.or(Some(now.mono + LAST_COMMITS))
                 }
+                OwnerMessage::Request(OwnerRequest::Kill) => self.is_killed = true,
             }
         }
 

@@ -1,0 +1,75 @@
+//! Finds and ends sessions on a server.
+
+use super::server::Server;
+use crate::clients::client_conns::Transport;
+use crate::context::OwnerRequest;
+use crate::store::shared_tree::SharedTree;
+use bytes::Bytes;
+use std::collections::BTreeSet;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::mpsc;
+use std::time::Duration;
+use zebu_protocol::id::{SessionId, Zxid};
+use zebu_protocol::input::{Input, Submission};
+use zebu_protocol::processor::password;
+use zebu_protocol::server::{self, ReadStore as _};
+use zebu_protocol::wire::client::ConnectRequest;
+use zebu_protocol::wire::op::OpCode;
+
+/// How long the owner thread may take to list its sessions.
+const OWNER_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The sessions that a server knows.
+#[derive(Debug)]
+pub struct Sessions {
+    pub global: BTreeSet<SessionId>,
+    /// Those that only this server knows.
+    pub local: BTreeSet<SessionId>,
+}
+
+impl Sessions {
+    pub fn all(&self) -> impl Iterator<Item = SessionId> {
+        self.global.iter().chain(&self.local).copied()
+    }
+}
+
+impl Server {
+    /// `None` if the server is too busy or has failed.
+    pub(super) fn sessions(&self) -> Option<Sessions> {
+        let (reply, sessions) = mpsc::channel();
+        let list = move |server: &server::Server<SharedTree>| {
+            let global = server.store().read(|state| state.tree.sessions().keys().copied().collect());
+            let local =
+                server.service().local_sessions().buckets().flat_map(|(_, sessions)| sessions).copied().collect();
+            // The caller may have stopped waiting.
+            let _ = reply.send(Sessions { global, local });
+        };
+
+        self.context.owner.request(OwnerRequest::Inspect(Box::new(list)));
+        sessions.recv_timeout(OWNER_TIMEOUT).ok()
+    }
+
+    /// Takes a session over and closes it, which its client can't tell from an expiry. Both happen in one step on the
+    /// leader, or on the server of a local session. So the client can't take it back in between.
+    pub(super) fn end_session(&self, session: SessionId) {
+        // Only the id of this connection is needed. Its responses are dropped.
+        let conn = self.context.conns.open(SocketAddr::from((Ipv4Addr::LOCALHOST, 0)), Transport::Plain).id;
+        self.context.conns.close(conn);
+
+        let passwd = Bytes::copy_from_slice(&password(session));
+        let (last_zxid_seen, read_only) = (Zxid::ZERO, None);
+        let requests = [
+            Submission::Connect(ConnectRequest {
+                protocol: 0,
+                last_zxid_seen,
+                timeout_ms: 0,
+                session,
+                passwd,
+                read_only,
+            }),
+            Submission::Write { session, xid: 0, op: OpCode::CloseSession, body: Bytes::new(), auth: Vec::new() },
+            Submission::Gone,
+        ];
+        self.context.owner.push_all(requests.map(|request| Input::Submit { conn, request }));
+    }
+}
