@@ -29,6 +29,16 @@ def run(command, folder):
 
 def test_the_example_for_pytest_passes(tmp_path):
     write_examples("python", tmp_path, ["conftest.py", "test_failover.py"])
+    assert "2 passed" in run([sys.executable, "-m", "pytest"], tmp_path)
+
+
+def test_the_fixture_for_pytest_ends_after_a_test_has_forked(tmp_path):
+    write_examples("python", tmp_path, ["conftest.py", "unused.py"])
+    (tmp_path / "test_fork.py").write_text(
+        "import multiprocessing, time\n"
+        "def test_fork(zookeeper):\n"
+        "    multiprocessing.get_context('fork').Process(target=time.sleep, args=(400,), daemon=True).start()\n"
+    )
     assert "1 passed" in run([sys.executable, "-m", "pytest"], tmp_path)
 
 

@@ -2,12 +2,15 @@
 
 import json
 import os
+import shlex
 import signal
 import socket
 import subprocess
 import time
 
 import pytest
+from ensemble import PATIENCE, synced, wait_for
+from kazoo.client import KazooClient
 
 PIPES = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
 
@@ -58,6 +61,137 @@ def test_members_stop_and_restart_on_request(start, tmp_path):
     assert (zebu.wait(60), list(tmp_path.iterdir())) == (0, [])
 
 
+@pytest.fixture
+def connect():
+    clients = []
+
+    def connect(hosts, **options):
+        retry = {"max_tries": -1, "delay": 0.05, "backoff": 1}
+        clients.append(KazooClient(hosts, timeout=30, connection_retry=retry, **options))
+        clients[-1].start(PATIENCE)
+        return clients[-1]
+
+    yield connect
+    for client in clients:
+        client.stop()
+
+
+@pytest.mark.parametrize("arguments", ["1", "3 --observers 1", "3 --set localSessionsEnabled=true"])
+def test_a_session_expires_on_any_server(start, connect, arguments):
+    zebu = start(os.environ["ZEBU"], "ensemble", *arguments.split())
+    ensemble = json.loads(zebu.stdout.readline())
+    witness = connect(ensemble["connect"])
+    kept = witness.client_id
+
+    for server in ensemble["servers"]:
+        client, states = connect(server["address"]), []
+        client.add_listener(states.append)
+        session = client.client_id[0]
+        if "local" not in arguments:
+            client.create("/lock", ephemeral=True)
+
+        assert "error" not in ask(zebu, f"expire {session}")
+        assert witness.exists("/lock") is None
+        wait_for("the client is told", lambda states=states: "LOST" in states, patience=20)
+        assert "no session" in ask(zebu, f"expire {session:#x}")["error"]
+    assert witness.client_id == kept
+
+    ask(zebu, "expire all")
+    wait_for("it has a new session", lambda: witness.client_id not in (None, kept), patience=20)
+
+
+@pytest.mark.parametrize(("voters", "left"), [(1, 0), (3, 1), (5, 2)])
+def test_writes_and_sessions_outlive_kills_and_a_lost_quorum(start, connect, voters, left):
+    zebu = start(os.environ["ZEBU"], "ensemble", str(voters))
+    first = json.loads(zebu.stdout.readline())
+    client = connect(first["connect"])
+    client.create("/mine", ephemeral=True)
+    assert ask(zebu, f"kill {first['leader']}")["leader"] != first["leader"]
+    assert ask(zebu, f"restart {first['leader']}")["leader"]
+
+    lost = ask(zebu, "lose-quorum")
+    running = [server for server in lost["servers"] if server["running"]]
+    assert (lost["leader"], len(running)) == (None, left)
+    wait_for("the client is disconnected", lambda: not client.connected)
+    assert "too few voters" in ask(zebu, "expire all")["error"]
+
+    assert all(server["running"] for server in ask(zebu, "restore-quorum")["servers"])
+    assert synced(client).exists("/mine").ephemeralOwner == client.client_id[0]
+
+
+def test_clients_and_servers_use_tls(start, connect, tmp_path):
+    zebu = start(os.environ["ZEBU"], "ensemble", "--tls", "--set", "sslQuorum=true", stderr=subprocess.PIPE)
+    tls = json.loads(zebu.stdout.readline())["tls"]
+    assert ask(zebu, "restart 1")["tls"] == tls
+
+    for hosts in tls["hosts"].split(","):
+        client = connect(hosts, use_ssl=True, ca=tls["ca"], certfile=tls["cert"], keyfile=tls["key"])
+        client.create("/n", sequence=True)
+        client.stop()
+    shell = [os.environ["ZEBU"], "cli", "-s", tls["hosts"], "--ca", tls["ca"], "--cert", tls["keyStore"], "whoami"]
+    assert b"x509: CN=client" in subprocess.check_output(shell, timeout=PATIENCE)
+
+    print("quit", file=zebu.stdin, flush=True)
+    assert (zebu.wait(60), zebu.stderr.read(), list(tmp_path.iterdir())) == (0, "", [])
+
+
+def has_ended(pid):
+    state = subprocess.run(["ps", "-o", "stat=", "-p", str(pid)], capture_output=True, text=True).stdout
+    return state.strip()[:1] in ("", "Z")
+
+
+@pytest.mark.parametrize("is_quick", [True, False])
+@pytest.mark.parametrize(
+    "line",
+    [
+        "{zebu} </dev/null",
+        "{zebu} <&-",
+        "{zebu} <>fifo",
+        "nohup {zebu}",
+        "setsid {zebu}",
+        "set -m; {zebu} </dev/null",
+        "timeout 600 {zebu} --owner $$",
+    ],
+)
+def test_it_ends_with_the_shell_that_started_it(start, tmp_path_factory, tmp_path, line, is_quick):
+    folder = tmp_path_factory.mktemp("shell")
+    os.mkfifo(folder / "fifo")
+    (folder / "slow").write_text('#!/bin/sh\nsleep 0.3\nexec "$@"\n')
+    (folder / "slow").chmod(0o755)
+    program = f"{'./slow ' * is_quick}{shlex.quote(os.path.abspath(os.environ['ZEBU']))} ensemble 1"
+    wait = "" if is_quick else "until [ -s answer ]; do sleep 0.05; done"
+
+    shell = start("bash", "-c", f"{line.format(zebu=program)} >answer & echo $!; {wait}", cwd=folder)
+    pid = int(shell.stdout.readline())
+    try:
+        assert shell.wait(PATIENCE) == 0
+        wait_for("it has ended", lambda: has_ended(pid), patience=30)
+    finally:
+        if not has_ended(pid):
+            os.kill(pid, signal.SIGTERM)
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_it_ends_although_nobody_reads_its_answers(start, tmp_path):
+    zebu = start(os.environ["ZEBU"], "ensemble", "1")
+    print("status\n" * 5000, file=zebu.stdin, flush=True)
+    assert zebu.stdout.readline()
+    time.sleep(1)
+    zebu.terminate()
+    assert (zebu.wait(60), list(tmp_path.iterdir())) == (0, [])
+
+
+def test_it_lives_as_long_as_its_owner(start, tmp_path):
+    owner = start("sleep", "600")
+    shell = start("sh", "-c", f'"$0" ensemble 1 --owner {owner.pid} &', os.environ["ZEBU"])
+    server = json.loads(shell.stdout.readline())["servers"][0]
+    time.sleep(0.5)
+    assert (shell.wait(60), mode(server)) == (0, "standalone")
+
+    owner.kill()
+    assert (shell.stdout.read(), list(tmp_path.iterdir())) == ("", [])
+
+
 def test_a_signal_cleans_up(start, tmp_path):
     zebu = start(os.environ["ZEBU"], "ensemble", "1", stdin=subprocess.DEVNULL)
     server = json.loads(zebu.stdout.readline())["servers"][0]
@@ -71,7 +205,7 @@ def test_a_signal_cleans_up(start, tmp_path):
 def test_it_ends_with_a_killed_parent_although_its_input_stays_open(start, tmp_path):
     parent = start("sh", "-c", '"$0" ensemble; true', os.environ["ZEBU"])
     assert json.loads(parent.stdout.readline())["leader"]
-    assert len(list(tmp_path.iterdir())) == 3
+    assert len(list(tmp_path.iterdir())) == 1
 
     parent.kill()
     assert (parent.stdout.read(), list(tmp_path.iterdir())) == ("", [])

@@ -1,22 +1,27 @@
 //! `zebu ensemble`: servers for the tests of another program, which controls them through standard input.
 
 mod request;
+mod user;
 
 use crate::cmd::serve::start_log;
 use crate::output::{say_error, try_line};
 use request::{Request, RequestError};
 use serde_json::{Value, json};
-use std::io::{self, BufRead as _};
+use std::io;
 use std::process::ExitCode;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
 use std::thread;
-use std::time::Duration;
-use zebu_server::platform::process::{Parent, has_null_input};
+use std::time::{Duration, Instant};
+use tempfile::TempDir;
+use user::User;
 use zebu_server::platform::signals::{self, StopSignals};
 use zebu_server::{Ensemble, EnsembleBuilder};
 
-/// How often to look whether the parent process still runs.
-const PARENT_CHECK: Duration = Duration::from_millis(200);
+/// How often to look whether the user's process still runs.
+const USER_CHECK: Duration = Duration::from_millis(200);
+
+/// How long the servers get to stop. They may be in an election, or blocked by an output that nobody reads.
+const MAX_STOP_TIME: Duration = Duration::from_secs(5);
 
 /// Errors, and warnings about the settings. Tests stop servers on purpose, so the other warnings would mislead.
 const DEFAULT_LOG: &str = "error,zebu_server::run=warn";
@@ -27,8 +32,16 @@ const DEFAULT_LOG: &str = "error,zebu_server::run=warn";
 When the servers serve clients, one line of JSON is printed:
   {\"connect\":\"127.0.0.1:PORT,...\",\"leader\":3,\"servers\":[{\"address\":\"127.0.0.1:PORT\",\"id\":1,\"running\":true},...]}
 
-Each line of standard input is a request: `stop ID`, `restart ID` or `status`. The answer is such a line again, or
-{\"error\":\"...\"}. The servers stop, and their data is deleted, when the input is closed or the parent process ends.
+Each line of standard input is a request. The answer is such a line again, or {\"error\":\"...\"}.
+  stop ID, kill ID   stop a server cleanly, or as in a crash
+  restart ID         start it again, with its data and address
+  lose-quorum        kill servers until the others are no quorum
+  restore-quorum     start all servers that don't run
+  expire SESSION     let a session expire; give its id (decimal, or with 0x), or `all`
+  status             change nothing
+  quit               end without an answer
+
+The servers also stop, and their data is deleted, when the input is closed or the parent process ends.
 
 Without --log, only errors and warnings about the settings are logged.")]
 pub struct Args {
@@ -38,6 +51,12 @@ pub struct Args {
     /// Number of observers. Their ids follow those of the voters.
     #[arg(long, value_name = "N", default_value_t = 0)]
     observers: usize,
+    /// Give each server a second client port with TLS. The answers name these ports and the certificates under "tls".
+    #[arg(long)]
+    tls: bool,
+    /// End when this process ends, instead of the parent process.
+    #[arg(long, value_name = "PID", value_parser = clap::value_parser!(u32).range(1..))]
+    owner: Option<u32>,
     /// A line of zoo.cfg for all servers, such as tickTime=200. Can be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = setting)]
     settings: Vec<(String, String)>,
@@ -55,14 +74,14 @@ enum Failure {
     Ensemble(#[from] zebu_server::Error),
     #[error("can't watch for the end of the test: {0}")]
     Watch(#[from] io::Error),
+    #[error("can't create a folder in {}: {error}", std::env::temp_dir().display(), error = .0)]
+    Folder(io::Error),
+    #[error("{0} has ended, so no servers were started; give --owner the id of the process that needs them")]
+    NoUser(String),
+    #[error("internal error: the ensemble panicked, see above")]
+    Panicked,
     #[error("{0}")]
     Console(String),
-}
-
-/// What the other threads report.
-enum Input {
-    Line(String),
-    End,
 }
 
 /// Runs the servers until they are no longer needed. `log` is the log filter of the command line.
@@ -76,60 +95,73 @@ pub fn run(args: Args, log: Option<&str>) -> ExitCode {
     }
 }
 
+/// The servers are controlled from another thread, so that nothing keeps this one from ending the process.
 fn serve(args: Args) -> Result<(), Failure> {
-    let (parent, inputs) = (Parent::find()?, watch_inputs()?);
+    let user = User::find(args.owner)?;
+    if !user.is_running() {
+        return Err(Failure::NoUser(args.owner.map_or("the parent process".into(), |pid| format!("process {pid}"))));
+    }
 
+    let ((requests, lines), (ending, end)) = (mpsc::channel(), mpsc::channel());
+    let on_signal = ending.clone();
+    signals::watch(StopSignals::with_fatal_hangup, move |_| _ = on_signal.send(()))?;
+    user::forward_input(requests.clone())?;
+
+    let folder = TempDir::with_prefix("zebu-").map_err(Failure::Folder)?;
+    let builder = builder(&args).in_folder(folder.path());
+    let control =
+        thread::Builder::new().name("zebu-ensemble".into()).spawn(move || control(builder, &lines, &ending))?;
+    while end.recv_timeout(USER_CHECK) == Err(RecvTimeoutError::Timeout) && user.is_running() && !control.is_finished()
+    {
+    }
+
+    // The thread may have ended already.
+    let _ = requests.send(None);
+    let stopping = Instant::now();
+    while !control.is_finished() && stopping.elapsed() < MAX_STOP_TIME {
+        thread::sleep(Duration::from_millis(5));
+    }
+    if control.is_finished() { control.join().map_err(|_| Failure::Panicked)? } else { Ok(()) }
+}
+
+fn builder(args: &Args) -> EnsembleBuilder {
     let builder = EnsembleBuilder::new(args.voters).observers(args.observers);
-    let builder = args.settings.iter().fold(builder, |builder, (key, value)| builder.setting(key, value));
-    let mut ensemble = builder.start()?;
+    let builder = if args.tls { builder.tls() } else { builder };
+    args.settings.iter().fold(builder, |builder, (key, value)| builder.setting(key, value))
+}
 
+/// Starts the servers and answers requests. Reports to `ending` before it stops them.
+fn control(builder: EnsembleBuilder, lines: &Receiver<Option<String>>, ending: &Sender<()>) -> Result<(), Failure> {
+    let mut ensemble = builder.start()?;
     let mut answer = describe(&mut ensemble)?;
     while try_line(format_args!("{answer}")).map_err(Failure::Console)? {
-        let Some(line) = next_line(&inputs, &parent) else { break };
-        answer = execute(&line, &mut ensemble).unwrap_or_else(|error| json!({ "error": error.to_string() }));
+        let Ok(Some(line)) = lines.recv() else { break };
+        answer = match execute(&line, &mut ensemble) {
+            Ok(Some(answer)) => answer,
+            Ok(None) => break,
+            Err(error) => json!({ "error": error.to_string() }),
+        };
     }
+
+    // The main thread may have noticed the end first.
+    let _ = ending.send(());
     Ok(())
 }
 
-fn watch_inputs() -> io::Result<Receiver<Input>> {
-    let (sender, inputs) = mpsc::channel();
-    let on_signal = sender.clone();
-    signals::watch(StopSignals::with_fatal_hangup, move |_| drop(on_signal.send(Input::End)))?;
-
-    // A script's `zebu ensemble &` reads from the null device, which would end it at once.
-    if !has_null_input() {
-        thread::Builder::new().name("zebu-input".into()).spawn(move || read_lines(&sender))?;
-    }
-    Ok(inputs)
-}
-
-fn read_lines(sender: &Sender<Input>) {
-    let lines = io::stdin().lock().split(b'\n').map_while(Result::ok);
-    let lines = lines.map(|line| Input::Line(String::from_utf8_lossy(&line).into_owned()));
-    // Without a receiver, the program is ending anyway.
-    lines.chain([Input::End]).for_each(|input| drop(sender.send(input)));
-}
-
-/// Waits for a request. `None` if the servers are no longer needed.
-fn next_line(inputs: &Receiver<Input>, parent: &Parent) -> Option<String> {
-    // The input stays open after the parent's end if its other children have inherited the pipe.
-    while parent.is_running() {
-        match inputs.recv_timeout(PARENT_CHECK) {
-            Ok(Input::Line(line)) if !line.trim().is_empty() => return Some(line),
-            Ok(Input::Line(_)) | Err(RecvTimeoutError::Timeout) => {}
-            Ok(Input::End) | Err(RecvTimeoutError::Disconnected) => break,
-        }
-    }
-    None
-}
-
-fn execute(line: &str, ensemble: &mut Ensemble) -> Result<Value, RequestError> {
+/// Returns the answer, or `None` if the servers are no longer needed.
+fn execute(line: &str, ensemble: &mut Ensemble) -> Result<Option<Value>, RequestError> {
     match line.parse()? {
         Request::Stop(id) => ensemble.stop(id)?,
+        Request::Kill(id) => ensemble.kill(id)?,
         Request::Restart(id) => ensemble.restart(id)?,
+        Request::LoseQuorum => ensemble.lose_quorum()?,
+        Request::RestoreQuorum => ensemble.restore_quorum()?,
+        Request::Expire(session) => ensemble.expire_session(session)?,
+        Request::ExpireAll => ensemble.expire_all_sessions()?,
         Request::Status => {}
+        Request::Quit => return Ok(None),
     }
-    Ok(describe(ensemble)?)
+    Ok(Some(describe(ensemble)?))
 }
 
 /// Waits until the running servers serve clients, unless they are too few.
@@ -144,7 +176,17 @@ fn describe(ensemble: &mut Ensemble) -> Result<Value, zebu_server::Error> {
     for (id, address) in (1..).zip(ensemble.addresses()) {
         servers.push(json!({ "id": id, "address": address.to_string(), "running": ensemble.is_running(id)? }));
     }
-    Ok(json!({ "connect": ensemble.connect_string(), "leader": leader, "servers": servers }))
+    let mut answer = json!({ "connect": ensemble.connect_string(), "leader": leader, "servers": servers });
+
+    if let Some(files) = ensemble.tls_files() {
+        let addresses: Vec<String> = ensemble.secure_addresses().iter().map(ToString::to_string).collect();
+        let [ca, cert, key, key_store] =
+            [files.ca(), files.cert(), files.key(), files.key_store()].map(|file| file.to_string_lossy().into_owned());
+        // Not "connect": scripts find that field by its name alone.
+        answer["tls"] =
+            json!({ "hosts": addresses.join(","), "ca": ca, "cert": cert, "key": key, "keyStore": key_store });
+    }
+    Ok(answer)
 }
 
 /// The library's advice is for Rust programs.

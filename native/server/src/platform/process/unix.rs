@@ -1,9 +1,10 @@
 //! Processes on Linux and macOS.
 
 use super::Signal;
+use nix::errno::Errno;
 use nix::sys::signal::{self, SIGCONT, SIGKILL, SIGSTOP, SIGTERM};
-use nix::sys::stat::{fstat, stat};
-use nix::unistd::{Pid, getppid};
+use nix::sys::stat::{SFlag, fstat, stat};
+use nix::unistd::{Pid, getpgid, getppid, getsid};
 use std::ffi::OsString;
 use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
 use std::process::{Command, ExitCode, ExitStatus};
@@ -14,19 +15,45 @@ pub fn run_main(main: impl FnOnce() -> ExitCode) -> ExitCode {
     main()
 }
 
-/// The process that has started this one.
-pub struct Parent(Pid);
+/// The process that has started this one. `None` if it had ended before it was looked for.
+pub struct Parent(Option<Pid>);
 
 impl Parent {
     /// Call this early: an orphan gets another parent.
     pub fn find() -> io::Result<Parent> {
-        Ok(Parent(getppid()))
+        Ok(Parent(Some(getppid()).filter(|parent| !has_adopted_this(*parent))))
     }
 
     /// Whether it has not ended.
     pub fn is_running(&self) -> bool {
-        getppid() == self.0
+        Some(getppid()) == self.0
     }
+}
+
+/// The system doesn't tell who started a process. But a child has its parent's session and group, unless it leads its own.
+fn has_adopted_this(parent: Pid) -> bool {
+    let own = Pid::this();
+    let differs = |id: fn(Option<Pid>) -> nix::Result<Pid>| match (id(None), id(Some(parent))) {
+        (Ok(ours), Ok(theirs)) => ours != own && ours != theirs,
+        _ => false,
+    };
+    // The later commands of a pipeline are in the group of the first.
+    if differs(getsid) || (has_null_input() && differs(getpgid)) {
+        return true;
+    }
+
+    // After `setsid`, only process 1 is suspect. If it has started this one, as for a service, it reads the output.
+    let kind = fstat(io::stdout()).map(|file| SFlag::from_bits_truncate(file.st_mode) & SFlag::S_IFMT);
+    let is_read = matches!(kind, Ok(SFlag::S_IFIFO | SFlag::S_IFSOCK));
+    parent.as_raw() == 1 && getsid(None) == Ok(own) && has_null_input() && !is_read
+}
+
+/// Whether a process exists and has not ended.
+pub fn is_running(pid: u32) -> bool {
+    // A process that has ended exists until its parent asks for its exit code. Only Linux tells that.
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
+    let exists = |pid| signal::kill(Pid::from_raw(pid), None) != Err(Errno::ESRCH);
+    i32::try_from(pid).is_ok_and(exists) && !status.contains("\nState:\tZ")
 }
 
 /// Whether standard input is the null device.

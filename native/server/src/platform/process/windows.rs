@@ -29,8 +29,14 @@ impl Parent {
 
     /// Whether it is not known to have ended.
     pub fn is_running(&self) -> bool {
-        self.0.is_none_or(|pid| look_up(pid).ok().is_none_or(|system| system.process(pid).is_some()))
+        self.0.is_none_or(|pid| is_running(pid.as_u32()))
     }
+}
+
+/// Whether a process is not known to have ended.
+pub fn is_running(pid: u32) -> bool {
+    let pid = Pid::from_u32(pid);
+    look_up(pid).ok().is_none_or(|system| system.process(pid).is_some())
 }
 
 fn look_up(pid: Pid) -> io::Result<System> {
