@@ -8,10 +8,11 @@ mod cmd;
 mod lab;
 mod missing_command;
 mod output;
+mod program;
 
 use std::process::ExitCode;
 
-use clap::{CommandFactory as _, Parser, Subcommand};
+use clap::{Parser, Subcommand};
 use zebu_server::support::version;
 
 use crate::lab::files::EmbeddedLab;
@@ -113,21 +114,9 @@ pub fn main(build: Build) -> ExitCode {
     zebu_server::platform::process::run_main(move || run(build))
 }
 
-/// Ends the process after a mistake, or after printing the help.
-fn parse_arguments() -> Cli {
-    Cli::try_parse_from(cmd::cli::zkcli_options::translate(std::env::args_os())).unwrap_or_else(|error| {
-        if !cfg!(feature = "tools")
-            && let Some(advice) = missing_command::advice(&error)
-        {
-            Cli::command().error(error.kind(), advice).exit();
-        }
-        error.exit()
-    })
-}
-
 fn run(build: Build) -> ExitCode {
     build.commit.into_iter().for_each(version::set_commit);
-    let cli = parse_arguments();
+    let cli = program::parse_arguments();
     if !cli.command.handles_signals()
         && let Err(error) = zebu_server::platform::signals::end_like_other_processes()
     {
@@ -163,8 +152,8 @@ fn run(build: Build) -> ExitCode {
         #[cfg(feature = "tools")]
         Command::Bench(args) => cmd::bench::run(*args),
         #[cfg(feature = "tools")]
-        Command::Completions(args) => cmd::manual::completions(&args, Cli::command()),
+        Command::Completions(args) => cmd::manual::completions(&args, program::definition()),
         #[cfg(feature = "tools")]
-        Command::Man(args) => cmd::manual::man(&args, Cli::command()),
+        Command::Man(args) => cmd::manual::man(&args, program::definition()),
     }
 }

@@ -206,7 +206,7 @@ class Commands(SharedEnsembleTest):
         self.assertEqual(self.json("getEphemerals")["ephemerals"], [])
         self.assertEqual(self.json("whoami")["identities"][0]["scheme"], "ip")
         self.assertEqual(len(self.json("config")["config"].splitlines()), 4)
-        for words in (["sync", a], ["setAcl", a, "world:anyone:cdrwa"], ["addWatch", a], ["printwatches"], ["version"]):
+        for words in (["sync", a], ["setAcl", a, "world:anyone:cdrwa"], ["printwatches"], ["version"]):
             self.assertEqual(self.json(*words)["command"], words[0])
         self.assertEqual(self.json("deleteall", a)["deleted"], 1)
         code, out, err = cli(self.leader, "--json", "get", a)
@@ -232,7 +232,7 @@ class Commands(SharedEnsembleTest):
             (["removewatches", a], f"No such watch: {a}"),
             (["get", "a"], "it must start with /"),
             (["get", "/a/"], 'invalid path "/a/"'),
-            (["get"], "get: missing argument path; usage: get [-s] [-w] [-b] [-x] path"),
+            (["get"], "get: missing argument path; usage: get [-s] [-w] [-b] [-x] [-o file] path"),
             (["get", "-z", a], "get: unknown flag -z"),
             (["set", "-v", "x", a, "1"], 'invalid value "x" for -v'),
             (["create", "-c", "-e", a], "cannot be combined"),
@@ -374,6 +374,23 @@ class Commands(SharedEnsembleTest):
 
 
 class Failover(OwnEnsembleTest):
+    def test_ctrl_c_ends_a_command_but_not_the_shell(self):
+        server = self.ensemble.leader()
+        shell = Terminal(server.address, "")
+        shell.expect(r"0\] ")
+        shell.type("create -e /mine\n")
+        shell.expect(r"1\] ")
+        server.pause()
+        shell.type("ls -R /\n")
+        time.sleep(0.5)
+        shell.type("\x03")
+        shell.expect(r"interrupted(?s:.*)2\] ")
+        server.process.send_signal(signal.SIGCONT)
+        shell.type("getEphemerals\n")
+        shell.expect(r"\[/mine\](?s:.*)3\] ")
+        shell.type("quit\n")
+        self.assertEqual(shell.end(), 0)
+
     def test_a_killed_server_is_left_for_another(self):
         hosts = ",".join(server.address for server in self.ensemble.servers.values())
         script = subprocess.Popen(

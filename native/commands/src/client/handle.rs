@@ -20,6 +20,18 @@ pub struct Handle {
 /// event arrives before the response that shows its change, and after the response that set its watch.
 pub type Events = mpsc::UnboundedReceiver<Incoming>;
 
+/// The response to a request that was sent.
+#[derive(Debug)]
+pub struct PendingAnswer(oneshot::Receiver<Answer>);
+
+impl PendingAnswer {
+    /// # Errors
+    /// As for [`Handle::request`].
+    pub async fn wait(self) -> Answer {
+        self.0.await.unwrap_or(Err(RequestError::Over(Ending::Closed)))
+    }
+}
+
 /// Starts a client on the current tokio runtime. It connects at once and keeps its session, also when it has to change the
 /// server, until the session is closed.
 pub fn start(options: Options) -> (Handle, Events) {
@@ -44,7 +56,7 @@ impl Handle {
     /// # Errors
     /// The server's error, or the reason why there is no response ([`RequestError`]).
     pub async fn request(&self, request: Request) -> Answer {
-        self.ask(request, false).await
+        self.ask(request, false).wait().await
     }
 
     /// Like [`Handle::request`], but paths ignore the chroot.
@@ -52,7 +64,7 @@ impl Handle {
     /// # Errors
     /// As for [`Handle::request`].
     pub async fn request_beside(&self, request: Request) -> Answer {
-        self.ask(request, true).await
+        self.ask(request, true).wait().await
     }
 
     /// Like [`Handle::request`], but the response goes to [`Events`]. A caller that waits for responses and events at
@@ -62,11 +74,16 @@ impl Handle {
         let _ = self.commands.send(Command::Ask { request, beside: false, reply: Reply::WithEvents });
     }
 
-    async fn ask(&self, request: Request, beside: bool) -> Answer {
+    /// Like [`Handle::request`], but the caller can send more before it waits.
+    pub fn send(&self, request: Request) -> PendingAnswer {
+        self.ask(request, false)
+    }
+
+    fn ask(&self, request: Request, beside: bool) -> PendingAnswer {
         let (reply, answer) = oneshot::channel();
-        let over = RequestError::Over(Ending::Closed);
-        self.commands.send(Command::Ask { request, beside, reply: Reply::Caller(reply) }).map_err(|_| over)?;
-        answer.await.unwrap_or(Err(over))
+        // If the client has ended, this drops `reply`.
+        let _ = self.commands.send(Command::Ask { request, beside, reply: Reply::Caller(reply) });
+        PendingAnswer(answer)
     }
 
     /// Authenticates on this and all later connections. Returns when the current server has accepted the credential. Without

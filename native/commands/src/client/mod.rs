@@ -22,5 +22,5 @@ pub(crate) mod tests;
 pub(crate) mod time_limit;
 
 pub use dial::{Stream, dial, four_letter_word, is_refusal, long_four_letter_word};
-pub use handle::{Events, Handle, start};
+pub use handle::{Events, Handle, PendingAnswer, start};
 pub use status::{Incoming, Options};

@@ -14,6 +14,8 @@ use zebu_protocol::wire::client::{Request, Response};
 /// How long to wait for a znode's children before giving up the completion.
 const COMPLETION_TIMEOUT: Duration = Duration::from_secs(2);
 
+const QUOTES: [char; 2] = ['"', '\''];
+
 /// The completer for rustyline.
 pub struct Helper {
     client: Handle,
@@ -39,14 +41,19 @@ impl Helper {
 
 /// The completions at the cursor: where the current word begins, and the words that can replace it.
 fn complete(line: &str, children: impl FnOnce(&str) -> Vec<String>) -> (usize, Vec<String>) {
-    let start = line.rfind(char::is_whitespace).map_or(0, |at| at + 1);
-    let (before, word) = line.split_at(start);
+    let (before, typed) = line.split_at(last_word(line));
+    let quote = typed.chars().next().filter(|first| QUOTES.contains(first));
+    // The user may go on after a closing quote, to get to the children.
+    let word = quote.map_or_else(|| typed.into(), |quote| typed.replace(quote, ""));
+
     let mut found: Vec<String> = match before.split_whitespace().next() {
         None | Some("help") => COMMANDS.iter().flat_map(|command| command.texts).map(|text| (*text).into()).collect(),
         Some(name) if word.starts_with('-') => {
             let flags = table::find(name).map(|command| command.flags).unwrap_or_default();
             flags.iter().map(|flag| flag.text.into()).collect()
         }
+        // These name local files.
+        Some(_) if matches!(before.split_whitespace().next_back(), Some("-f" | "-o" | "-file")) => Vec::new(),
         Some(_) => match word.rsplit_once('/') {
             Some((parent, _)) => {
                 let asked = if parent.is_empty() { "/" } else { parent };
@@ -55,9 +62,28 @@ fn complete(line: &str, children: impl FnOnce(&str) -> Vec<String>) -> (usize, V
             None => Vec::new(),
         },
     };
-    found.retain(|candidate| candidate.starts_with(word));
+    found.retain(|candidate| candidate.starts_with(&word));
     found.sort_unstable();
-    (start, found)
+
+    // All or none, so that they keep their common start.
+    if quote.is_some() || found.iter().any(|candidate| candidate.contains(char::is_whitespace)) {
+        let quote = if found.iter().any(|candidate| candidate.contains('"')) { '\'' } else { '"' };
+        found.iter_mut().for_each(|candidate| *candidate = format!("{quote}{candidate}{quote}"));
+    }
+    (before.len(), found)
+}
+
+/// Where the last word begins. Its quote may still be open.
+fn last_word(line: &str) -> usize {
+    let (mut start, mut open) = (0, None);
+    for (at, letter) in line.char_indices() {
+        match open {
+            Some(quote) => open = (letter != quote).then_some(quote),
+            None if letter.is_whitespace() => start = at + letter.len_utf8(),
+            None => open = (at == start && QUOTES.contains(&letter)).then_some(letter),
+        }
+    }
+    start
 }
 
 impl Completer for Helper {
@@ -85,6 +111,8 @@ mod tests {
         let tree = |parent: &str| match parent {
             "/" => vec!["zookeeper".into(), "apple".into(), "app".into()],
             "/app" => vec!["one".into()],
+            "/app/one" => vec!["a b".into()],
+            "/app/one/a b" => vec!["c".into()],
             _ => Vec::new(),
         };
         for (line, start, want) in [
@@ -96,6 +124,10 @@ mod tests {
             ("ls -s /ap", 6, vec!["/app", "/apple"]),
             ("get /app/", 4, vec!["/app/one"]),
             ("get /none/x", 4, vec![]),
+            ("get /app/one/", 4, vec!["\"/app/one/a b\""]),
+            ("get \"/app/one/a ", 4, vec!["\"/app/one/a b\""]),
+            ("get \"/app/one/a b\"/", 4, vec!["\"/app/one/a b/c\""]),
+            ("get\u{3000}/z", 6, vec!["/zookeeper"]),
             ("get a", 4, vec![]),
         ] {
             let (at, found) = complete(line, tree);

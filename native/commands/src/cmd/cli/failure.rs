@@ -1,6 +1,6 @@
 //! Errors of commands. They have the same text as in zkCli where it has one.
 
-use super::table::UsageError;
+use super::parse::UsageError;
 use serde_json::{Value, json};
 use std::fmt;
 use zebu_client::client::RequestError;
@@ -17,17 +17,28 @@ pub enum Failure {
     NoAnswer(RequestError, Vec<String>),
     /// Any other error of the client.
     Rule(String),
+    /// A failure with its cause, its effect or a remedy.
+    Noted(Box<Failure>, String),
 }
 
 impl Failure {
+    /// Adds a note after the message. Scripts still find zkCli's text at its start.
+    pub fn with_note(self, note: impl Into<String>) -> Failure {
+        Failure::Noted(Box::new(self), note.into())
+    }
+
     /// As one JSON object.
     pub fn json(&self) -> Value {
-        let code = match self {
+        json!({ "code": self.code(), "message": self.to_string() })
+    }
+
+    fn code(&self) -> Option<i32> {
+        match self {
+            Failure::Noted(failure, _) => failure.code(),
             Failure::Refused(error, _) => Some(error.code()),
             Failure::NoAnswer(error, _) => Some(error.code().code()),
             Failure::Usage(_) | Failure::Rule(_) => None,
-        };
-        json!({ "code": code, "message": self.to_string() })
+        }
     }
 }
 
@@ -42,6 +53,7 @@ impl fmt::Display for Failure {
         match self {
             Failure::Usage(error) => error.fmt(f),
             Failure::Rule(text) => f.write_str(text),
+            Failure::Noted(failure, note) => write!(f, "{failure} ({note})"),
             Failure::NoAnswer(error, connect_errors) if connect_errors.is_empty() => error.fmt(f),
             Failure::NoAnswer(error, connect_errors) => write!(f, "{error} ({})", connect_errors.join("; ")),
             Failure::Refused(error, path) => match error {

@@ -3,21 +3,35 @@
 pub mod access;
 mod client_configuration;
 mod complete;
+mod data;
+mod events;
 mod exec;
 mod failure;
+mod largest;
+mod members;
+pub mod options;
+mod output;
+mod parse;
+mod pipeline;
+mod print;
 mod quota;
+mod recursive;
+mod script;
 mod session;
 mod shell;
 pub mod show;
+mod subtree;
+mod suggest;
 mod table;
+mod terminal;
+mod values;
 mod words;
-pub mod zkcli_options;
 
 use crate::client::Options;
 use crate::output::say_error;
 use failure::Failure;
-use shell::{LineResult, Shell};
-use std::io::{BufRead as _, IsTerminal as _};
+use shell::{Settings, Shell};
+use std::io::IsTerminal as _;
 use std::process::ExitCode;
 use std::time::Duration;
 use zebu_client::client::{ConnectString, Credential};
@@ -27,7 +41,7 @@ use zebu_client::client::{ConnectString, Credential};
 #[command(after_help = after_help())]
 pub struct Args {
     /// Comma-separated servers, with an optional chroot path.
-    #[arg(short, long, value_name = "HOST:PORT,…/CHROOT", default_value = "localhost:2181")]
+    #[arg(short, long, alias = "servers", value_name = "HOST:PORT,…/CHROOT", default_value = "localhost:2181")]
     server: ConnectString,
     /// Session timeout in milliseconds. A command waits at most this long for a server.
     #[arg(long, value_name = "MS", default_value_t = 30_000, value_parser = clap::value_parser!(u32).range(1..))]
@@ -47,14 +61,16 @@ pub struct Args {
     #[arg(long)]
     json: bool,
     /// A single command with its arguments. If omitted, commands are read from the terminal or from standard input.
-    #[arg(value_name = "COMMAND", trailing_var_arg = true, allow_hyphen_values = true)]
+    #[arg(value_name = "COMMAND", trailing_var_arg = true)]
     command: Vec<String>,
 }
 
 fn after_help() -> String {
     format!(
         "Results go to standard output, errors to standard error. The exit code is 1 if the last command failed.\n\
-         A script on standard input continues after a failed command.\n\nCommands:\n{}",
+         A script on standard input continues after a failed command.\n\
+         A single command that sets a watch waits: for one event with -w, and until Ctrl-C with addWatch.\n\
+         Options may also follow the command. `zebu cli help COMMAND` describes its flags.\n\nCommands:\n{}",
         table::overview()
     )
 }
@@ -97,44 +113,40 @@ pub fn run(args: Args) -> ExitCode {
         tls,
     };
     let _guard = runtime.enter();
-    let mut shell = Shell::new(options, args.json);
-    let good = if args.wait_for_connection && !runtime.block_on(shell.wait_for_connection()) {
-        false
-    } else if !args.command.is_empty() {
-        let turn = runtime.block_on(shell.words(&words::of_arguments(&args.command)));
-        matches!(turn, LineResult::Done | LineResult::Quit)
-    } else if std::io::stdin().is_terminal() {
-        shell.interactive(&runtime)
-    } else {
-        script(&mut shell, &runtime)
+    let settings = Settings {
+        json: args.json,
+        waits_for_connection: args.wait_for_connection,
+        is_single: !args.command.is_empty(),
     };
-    runtime.block_on(shell.close());
-    if good { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    let mut shell = match Shell::new(options, settings) {
+        Ok(shell) => shell,
+        Err(error) => {
+            say_error!("can't start a thread: {error}");
+            return ExitCode::FAILURE;
+        }
+    };
+
+    let connected = if args.wait_for_connection { runtime.block_on(shell.session.reach_server()) } else { Ok(()) };
+    let good = connected.inspect_err(|failure| shell.fail("connect", failure)).is_ok()
+        && run_commands(&mut shell, &args.command, &runtime).inspect_err(|failure| shell.fail("", failure)) == Ok(true);
+    runtime.block_on(shell.finish());
+    if good && !print::has_failed() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// Runs the commands on standard input, one per line. Skips empty lines and those that begin with `#`. Returns whether
-/// the last command succeeded.
-fn script(shell: &mut Shell, runtime: &tokio::runtime::Runtime) -> bool {
-    let mut good = true;
-    for line in std::io::stdin().lock().lines() {
-        let line = match line {
-            Ok(line) => line,
-            Err(error) => {
-                shell.fail("", &Failure::Rule(format!("can't read the script: {error}")));
-                return false;
-            }
-        };
-        if line.trim_start().starts_with('#') {
-            continue;
-        }
-        match runtime.block_on(shell.line(&line)) {
-            LineResult::Done => good = true,
-            LineResult::Failed => good = false,
-            LineResult::Nothing => {}
-            LineResult::Quit => break,
-        }
+/// Returns whether the last command succeeded.
+fn run_commands(shell: &mut Shell, command: &[String], runtime: &tokio::runtime::Runtime) -> Result<bool, Failure> {
+    if !command.is_empty() {
+        runtime.block_on(shell.single(&words::of_arguments(command)))
+    } else if std::io::stdin().is_terminal() {
+        terminal::run(shell, runtime)
+    } else {
+        script::run(shell, runtime)
     }
-    good
+}
+
+/// Whether the shell has a command of this name.
+pub fn has_command(name: &str) -> bool {
+    table::find(name).is_some()
 }
 
 #[cfg(test)]

@@ -2,12 +2,16 @@
 
 use super::failure::Failure;
 use super::session::{Session, join, odd};
+use std::time::{Duration, Instant};
 use zebu_client::client::quota::{self, LIMITS, Limits, STATS};
 use zebu_protocol::error::ZkError;
 use zebu_protocol::tree::path;
 use zebu_protocol::wire::client::{Request, Response};
 use zebu_protocol::wire::op::{CreateMode, OpCode};
 use zebu_protocol::wire::record::Acl;
+
+/// How long to wait for a server that counts the znodes of a new quota.
+const MAX_COUNT_TIME: Duration = Duration::from_secs(20);
 
 /// The quota that `listquota` prints.
 pub struct Quota {
@@ -20,13 +24,6 @@ pub struct Quota {
 }
 
 impl Session {
-    /// The server's path for one of the client's.
-    fn whole(&self, path: &str) -> String {
-        let mut path = String::from(path);
-        self.options.to.chroot.to_server(&mut path);
-        path
-    }
-
     /// A path of the whole tree as the client sees it.
     fn seen(&self, path: &str) -> String {
         self.options.to.chroot.to_client(path).into()
@@ -50,8 +47,29 @@ impl Session {
         }
     }
 
-    /// Creates a znode if it doesn't exist.
-    async fn provide(&self, path: &str, data: Option<String>) -> Result<(), Failure> {
+    /// Zebu counts a large subtree in steps after its quota is set, and shows 0 meanwhile. This waits for the result.
+    async fn usage(&self, whole: &str) -> Result<Limits, Failure> {
+        let (stats, begun) = (join(&quota::node(whole), STATS), Instant::now());
+        loop {
+            let used = self.track(&stats).await?.unwrap_or_default();
+            if used.count != Some(0) || begun.elapsed() > MAX_COUNT_TIME || !self.exists_beside(whole).await? {
+                return Ok(used);
+            }
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    }
+
+    /// The path ignores the chroot. A znode that may not be read exists too.
+    pub(super) async fn exists_beside(&self, path: &str) -> Result<bool, Failure> {
+        match self.ask_outside_chroot(path, Request::Exists { path: path.into(), watch: false }).await {
+            Ok(_) | Err(Failure::Refused(ZkError::NoAuth, _)) => Ok(true),
+            Err(Failure::Refused(ZkError::NoNode, _)) => Ok(false),
+            Err(failure) => Err(failure),
+        }
+    }
+
+    /// Creates a znode if it doesn't exist. The path ignores the chroot.
+    pub(super) async fn provide(&self, path: &str, data: Option<String>) -> Result<(), Failure> {
         let data = data.map(bytes::Bytes::from);
         let (acl, flags) = (Acl::open(), CreateMode::Persistent.flags());
         let create = Request::Create { op: OpCode::Create, path: path.into(), data, acl, flags };
@@ -97,7 +115,7 @@ impl Session {
     /// Sets limits and keeps those that `limits` doesn't name. Returns warnings for limits that are already exceeded.
     pub async fn set_quota(&self, path: &str, limits: Limits) -> Result<Vec<String>, Failure> {
         let whole = self.whole(path);
-        if whole == path::ROOT || whole.starts_with(path::QUOTA) {
+        if whole == path::ROOT || path::with_ancestors(&whole).any(|above| above == path::QUOTA) {
             return Err(Failure::Rule(format!(
                 "can't set a quota on {path}: quotas are not allowed on the root znode or in /zookeeper/quota"
             )));
@@ -130,7 +148,7 @@ impl Session {
         // The servers start to count when this znode exists.
         let nothing = Limits { count: Some(0), bytes: Some(0), ..Limits::default() };
         self.provide(&stats_path, Some(nothing.to_string())).await?;
-        let used = self.track(&stats_path).await?.unwrap_or_default();
+        let used = self.usage(&whole).await?;
         let (count, bytes) = limits.exceeded(&used);
         let warning = |what: &str, used: Option<i64>| {
             let used = used.unwrap_or_default();
@@ -145,7 +163,7 @@ impl Session {
         let node = quota::node(&self.whole(path));
         let at = join(&node, LIMITS);
         let Some(limits) = self.track(&at).await? else { return Ok(None) };
-        let used = self.track(&join(&node, STATS)).await?.unwrap_or_default();
+        let used = self.usage(&self.whole(path)).await?;
         Ok(Some(Quota { at, limits, used }))
     }
 

@@ -1,11 +1,9 @@
-//! The client that the commands use: requests whose errors name the path, and walks through the tree.
+//! The client that the commands use: requests whose errors name the path.
 
 use super::failure::Failure;
 use crate::client::{Events, Handle, Options, start};
-use std::collections::VecDeque;
 use std::time::Duration;
 use zebu_client::client::{ClientState, Credential, RequestError};
-use zebu_protocol::error::ZkError;
 use zebu_protocol::tree::path;
 use zebu_protocol::wire::client::{Request, Response};
 use zebu_protocol::wire::record::Stat;
@@ -41,7 +39,15 @@ impl Session {
         self.client.close(CLOSE_TIMEOUT).await;
     }
 
-    fn failure(&self, error: RequestError, path: &str) -> Failure {
+    /// The server's path for one of the client's.
+    pub fn whole(&self, path: &str) -> String {
+        let mut path = String::from(path);
+        self.options.to.chroot.to_server(&mut path);
+        path
+    }
+
+    /// The error of a request for `path`.
+    pub fn failure(&self, error: RequestError, path: &str) -> Failure {
         match error {
             RequestError::Refused(error) => Failure::Refused(error, path.into()),
             other => Failure::NoAnswer(other, self.client.status().connect_errors),
@@ -72,8 +78,9 @@ impl Session {
     pub async fn authenticate(&mut self, credential: Credential) -> Result<(), Failure> {
         // Makes sure that there is a server to check the credentials.
         self.reach_server().await?;
-        self.options.credentials.push(credential.clone());
-        self.client.authenticate(credential).await.map_err(|error| self.failure(error, ""))
+        self.client.authenticate(credential.clone()).await.map_err(|error| self.failure(error, ""))?;
+        self.options.credentials.push(credential);
+        Ok(())
     }
 
     /// A znode's data.
@@ -93,25 +100,6 @@ impl Session {
             }
             other => Err(odd(&other)),
         }
-    }
-
-    /// A znode and everything below it, parents before their children, in the order of zkCli: first all children of a
-    /// znode, then what is below each of them. Leaves out znodes that are deleted meanwhile.
-    pub async fn below(&self, top: &str, watch: bool) -> Result<Vec<String>, Failure> {
-        self.get(top, watch).await?;
-        let mut paths = vec![top.to_string()];
-        let mut left = VecDeque::from([top.to_string()]);
-        while let Some(parent) = left.pop_front() {
-            let names = match self.children(&parent, watch).await {
-                Ok((names, _)) => names,
-                Err(Failure::Refused(ZkError::NoNode, _)) => continue,
-                Err(failure) => return Err(failure),
-            };
-            let children: Vec<String> = names.iter().map(|name| join(&parent, name)).collect();
-            paths.extend(children.iter().cloned());
-            children.into_iter().rev().for_each(|child| left.push_front(child));
-        }
-        Ok(paths)
     }
 }
 
@@ -133,7 +121,8 @@ pub fn check_path(path: &str, sequential: bool) -> Result<(), Failure> {
     let whole = if sequential { format!("{path}1") } else { path.into() };
     path::validate(&whole).map_err(|_| {
         let rule = if path.starts_with('/') {
-            "it must not end with /, contain //, or use \".\" or \"..\" as a znode name"
+            "it must not end with /, contain //, use \".\" or \"..\" as a znode name, or contain control characters, \
+             private characters or emoji"
         } else {
             "it must start with /"
         };

@@ -1,30 +1,24 @@
-//! The interactive shell: history, prompt, printing, and the commands that need no server.
+//! The shell: it runs command lines, prints their results, and has the commands that need no server.
 
-use super::complete::Helper;
-use super::exec::Output;
+use super::data::STANDARD_STREAM;
+use super::events::{EventPrinter, Order, Printed};
 use super::failure::Failure;
+use super::output::{Output, Text};
+use super::parse::{Parsed, UsageError, parse};
+use super::print;
 use super::session::Session;
-use super::show;
-use super::table::{self, Name, Parsed, UsageError};
+use super::table::{self, Name};
+use super::values::wrong;
 use super::words::{self, Word};
-use crate::client::{Events, Incoming, Options};
-use crate::output::{for_stdout, say_error};
-use parking_lot::Mutex;
-use rustyline::error::ReadlineError;
-use rustyline::history::FileHistory;
-use rustyline::{CompletionType, Config, Editor, ExternalPrinter};
+use crate::client::Options;
+use crate::output::say_error;
 use serde_json::{Value, json};
-use std::io::Write as _;
-use std::path::PathBuf;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use tokio::runtime::Runtime;
-use zebu_client::client::ClientEvent;
-use zebu_server::platform::user;
-use zebu_server::support::task;
+use std::io;
+use std::time::{Duration, Instant};
+use zebu_protocol::error::ZkError;
 
-/// How many commands the history file keeps.
-const MAX_HISTORY: usize = 1000;
+/// How often a command that waits for events looks at its session.
+const SESSION_CHECK: Duration = Duration::from_millis(200);
 /// How many commands `history` shows.
 const HISTORY_SHOWN: usize = 11;
 /// How deep `redo` may nest.
@@ -43,17 +37,30 @@ pub enum LineResult {
     Quit,
 }
 
-/// Prints events above the prompt.
-type Printer = Box<dyn FnMut(String) + Send>;
+/// How the shell was started.
+#[derive(Clone, Copy, Debug)]
+pub struct Settings {
+    pub json: bool,
+    /// Whether `connect` waits for its session.
+    pub waits_for_connection: bool,
+    /// Whether there is only one command. Standard input and output are then free for its data.
+    pub is_single: bool,
+}
+
+/// The kind of watch that a command has set.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Watch {
+    Once,
+    Persistent,
+}
 
 /// The shell: a session, and how its results are printed.
 pub struct Shell {
-    session: Session,
-    /// Events that aren't printed yet. In a terminal, a separate task prints them.
-    events: Option<Events>,
-    json: bool,
-    prints_watches: Arc<AtomicBool>,
-    printer: Option<Arc<Mutex<Printer>>>,
+    pub session: Session,
+    pub events: EventPrinter,
+    settings: Settings,
+    prints_watches: bool,
+    last_watch: Option<Watch>,
     history: Vec<String>,
     /// The user has closed the session.
     closed: bool,
@@ -61,64 +68,61 @@ pub struct Shell {
 
 impl Shell {
     /// A shell whose client connects at once.
-    pub fn new(options: Options, json: bool) -> Shell {
+    pub fn new(options: Options, settings: Settings) -> io::Result<Shell> {
         let (session, events) = Session::start(options);
-        Shell {
+        let events = EventPrinter::start(events, settings.json)?;
+        Ok(Shell {
             session,
-            events: Some(events),
-            json,
-            prints_watches: Arc::new(AtomicBool::new(true)),
-            printer: None,
+            events,
+            settings,
+            prints_watches: true,
+            last_watch: None,
             history: Vec::new(),
             closed: false,
-        }
+        })
     }
 
-    /// Closes the session before the program ends. Without a connection the session is left to expire, so that nobody has
-    /// to wait.
-    pub async fn close(&self) {
+    /// Prints the last events and closes the session, before the program ends.
+    pub async fn finish(&self) {
+        // The deletion of the session's own ephemeral znodes is no news.
+        self.events.order(Order::Enable(false));
+        self.events.flush().await;
+        self.close().await;
+    }
+
+    /// Without a connection the session is left to expire, so that nobody has to wait.
+    async fn close(&self) {
         if self.session.state().is_served() {
             self.session.close().await;
         }
     }
 
-    /// Waits for a session. Prints the error and returns false if there is none.
-    pub async fn wait_for_connection(&self) -> bool {
-        self.session.reach_server().await.inspect_err(|failure| self.fail("connect", failure)).is_ok()
-    }
-
     /// Prints an error to standard error.
     pub fn fail(&self, command: &str, failure: &Failure) {
-        if self.json {
+        if self.settings.json {
             say_error!("{}", json!({ "command": command, "error": failure.json() }));
         } else {
             say_error!("{failure}");
         }
     }
 
-    fn print(&self, command: &str, output: Output) {
-        let text = if self.json {
+    fn print(&self, command: &str, text: Text, json: Value) {
+        if self.settings.json {
             let mut object = json!({ "command": command });
-            if let (Value::Object(all), Value::Object(members)) = (&mut object, output.json) {
+            if let (Value::Object(all), Value::Object(members)) = (&mut object, json) {
                 all.extend(members);
             }
-            object.to_string()
-        } else if let Some(text) = output.text {
-            text
-        } else {
+            print::line(object.to_string().as_bytes());
             return;
-        };
-        say(&text);
-    }
+        }
 
-    /// Prints the events that have arrived. An event always arrives before the response that shows its cause.
-    fn print_events(&mut self) {
-        let Some(events) = &mut self.events else { return };
-        while let Ok(Incoming::Event(event)) = events.try_recv() {
-            // Scripts don't need to know that the session begins and ends.
-            if matches!(event, ClientEvent::Watch { .. }) && self.prints_watches.load(Ordering::Relaxed) {
-                say(&event_text(&event, self.json).unwrap_or_default());
-            }
+        // A script goes on when its reader has gone, as after `| head`.
+        match text {
+            Text::Nothing => {}
+            // A line break helps only readers of text, and would damage a binary file.
+            Text::Lines(data) if self.settings.is_single && is_binary(&data) => _ = print::exact(&data),
+            Text::Lines(text) => _ = print::line(&text),
+            Text::Exact(data) => _ = print::exact(&data),
         }
     }
 
@@ -128,7 +132,7 @@ impl Shell {
             Ok(words) if words.is_empty() => LineResult::Nothing,
             Ok(words) => {
                 self.history.push(line.trim().into());
-                self.words(&words).await
+                self.nested(&words, 0).await
             }
             Err(open) => {
                 self.fail("", &Failure::Usage(UsageError::Value(open.to_string())));
@@ -137,14 +141,42 @@ impl Shell {
         }
     }
 
-    /// Runs a command and prints its output.
-    pub async fn words(&mut self, words: &[Word]) -> LineResult {
-        self.nested(words, 0).await
+    /// Runs the only command. If it sets a watch, waits for its events. Returns whether the command succeeded.
+    pub async fn single(&mut self, words: &[Word]) -> Result<bool, Failure> {
+        let result = self.nested(words, 0).await;
+        if let Some(watch) = self.last_watch.filter(|_| !print::has_failed()) {
+            self.wait_for_events(watch).await?;
+        }
+        Ok(matches!(result, LineResult::Done | LineResult::Quit))
+    }
+
+    async fn wait_for_events(&mut self, watch: Watch) -> Result<(), Failure> {
+        let is_over = |printed: &Printed| match printed {
+            Printed::Nothing => false,
+            Printed::Event => watch == Watch::Once,
+            Printed::ReaderGone => true,
+        };
+
+        let mut last_served = Instant::now();
+        while tokio::time::timeout(SESSION_CHECK, self.events.printed.wait_for(is_over)).await.is_err() {
+            let state = self.session.state();
+            if state.is_served() {
+                last_served = Instant::now();
+            } else if !state.is_alive() {
+                return Err(Failure::Refused(ZkError::SessionExpired, String::new()).with_note("the watch has ended"));
+            } else if last_served.elapsed() > self.session.options.timeout {
+                let reasons = self.session.client.status().connect_errors.join("; ");
+                return Err(
+                    Failure::Rule("no server could be reached, so the watch has ended".into()).with_note(reasons)
+                );
+            }
+        }
+        Ok(())
     }
 
     async fn nested(&mut self, words: &[Word], depth: usize) -> LineResult {
         let name = words.first().map(|word| word.text.clone()).unwrap_or_default();
-        let parsed = match table::parse(words) {
+        let parsed = match parse(words) {
             Ok(None) => return LineResult::Nothing,
             Ok(Some(parsed)) => parsed,
             Err(error) => {
@@ -177,23 +209,45 @@ impl Shell {
             _ if self.closed || !self.session.state().is_alive() => {
                 Err(Failure::Rule("Not connected: the session has ended. Use \"connect\" to open a new one.".into()))
             }
-            _ => self.session.run(&parsed).await,
+            _ => self.ask(&parsed).await,
         };
-        self.print_events();
-        match result {
-            Ok(output) => {
-                self.print(name, output);
-                LineResult::Done
-            }
-            Err(failure) => {
-                self.fail(name, &failure);
-                LineResult::Failed
-            }
+
+        // An event comes before the result that shows its cause.
+        self.events.flush().await;
+        let failure = result.map_or_else(Some, |Output { text, json, failure }| {
+            self.print(name, text, json);
+            failure
+        });
+        failure.inspect(|failure| self.fail(name, failure)).map_or(LineResult::Done, |_| LineResult::Failed)
+    }
+
+    async fn ask(&mut self, parsed: &Parsed) -> Result<Output, Failure> {
+        if parsed.value("-f") == Some(STANDARD_STREAM) && !self.settings.is_single {
+            return Err(wrong("-f - works only for a single command, since standard input has the commands here"));
         }
+        if parsed.value("-o") == Some(STANDARD_STREAM) && self.settings.json {
+            return Err(wrong("-o - prints only the data, so it can't be combined with --json"));
+        }
+        if parsed.named("data") == Some(STANDARD_STREAM) && self.settings.is_single && !self.settings.json {
+            say_error!("the data is the text \"-\"; to read it from standard input, use -f -");
+        }
+
+        let result = self.session.run(parsed).await;
+        self.last_watch = match (parsed.command.name, &result) {
+            (Name::AddWatch, Ok(_)) => Some(Watch::Persistent),
+            // `stat` also watches a znode that doesn't exist yet.
+            (_, Ok(_)) | (Name::Stat, Err(Failure::Refused(ZkError::NoNode, _))) => {
+                parsed.has("-w").then_some(Watch::Once)
+            }
+            (_, Err(_)) => None,
+        };
+        if self.last_watch.is_some() {
+            self.events.order(Order::ReportSession);
+        }
+        result
     }
 
     fn to_redo(&self, parsed: &Parsed, depth: usize) -> Result<String, Failure> {
-        let wrong = |text: &str| Failure::Usage(UsageError::Value(text.into()));
         let number: usize =
             parsed.first().parse().map_err(|_| wrong("redo: expected a command number, as listed by \"history\""))?;
         // The last entry is this redo itself.
@@ -214,15 +268,16 @@ impl Shell {
         Output::new(text, json!({ "history": list }))
     }
 
-    fn print_watches(&self, parsed: &Parsed) -> Result<Output, Failure> {
+    fn print_watches(&mut self, parsed: &Parsed) -> Result<Output, Failure> {
         let word = |on: bool| if on { "on" } else { "off" };
         match parsed.arg(0) {
             None => {
-                let on = self.prints_watches.load(Ordering::Relaxed);
+                let on = self.prints_watches;
                 Ok(Output::new(format!("printwatches is {}", word(on)), json!({ "printwatches": on })))
             }
             Some(text @ ("on" | "off")) => {
-                self.prints_watches.store(text == "on", Ordering::Relaxed);
+                self.prints_watches = text == "on";
+                self.events.order(Order::Enable(self.prints_watches));
                 Ok(Output::quiet(json!({ "printwatches": text == "on" })))
             }
             Some(other) => {
@@ -244,110 +299,25 @@ impl Shell {
                 text.parse().map_err(|error: zebu_client::client::HostError| Failure::Rule(error.to_string()))?;
         }
         self.close().await;
-        self.print_events();
-        self.closed = false;
         let to = options.to.to_string();
         let (session, events) = Session::start(options);
-        self.session = session;
-        match &self.printer {
-            Some(printer) => self.follow(events, Arc::clone(printer)),
-            None => self.events = Some(events),
+        (self.session, self.closed) = (session, false);
+        self.events.order(Order::Follow(events));
+
+        if self.settings.waits_for_connection {
+            self.session.reach_server().await?;
         }
         Ok(Output::quiet(json!({ "server": to })))
     }
 
-    /// Prints events as soon as they arrive, above the prompt.
-    fn follow(&self, mut events: Events, printer: Arc<Mutex<Printer>>) {
-        let (json, prints) = (self.json, Arc::clone(&self.prints_watches));
-        task::spawn(async move {
-            while let Some(Incoming::Event(event)) = events.recv().await {
-                if let Some(text) = event_text(&event, json).filter(|_| prints.load(Ordering::Relaxed)) {
-                    (printer.lock())(format!("{}\n", for_stdout(&text)));
-                }
-            }
-        });
-    }
-
-    fn prompt(&self) -> String {
+    pub fn prompt(&self) -> String {
         let state = self.session.state().name();
         format!("[zk: {}({state}) {}] ", self.session.options.to, self.history.len())
     }
-
-    /// Reads commands from the terminal until the user leaves. Returns whether the last one succeeded.
-    pub fn interactive(&mut self, runtime: &Runtime) -> bool {
-        let config = Config::builder().completion_type(CompletionType::List).auto_add_history(false);
-        let config = config.max_history_size(MAX_HISTORY).map(|config| config.build()).unwrap_or_default();
-        let mut editor: Editor<Helper, FileHistory> = match Editor::with_config(config) {
-            Ok(editor) => editor,
-            Err(error) => {
-                self.fail("", &Failure::Rule(format!("can't use the terminal: {error}")));
-                return false;
-            }
-        };
-        let file = history_file();
-        if let Some(file) = &file {
-            // There is no file on the first run.
-            let _ = editor.load_history(file);
-        }
-        if let (Ok(mut printer), Some(events)) = (editor.create_external_printer(), self.events.take()) {
-            let print: Printer = Box::new(move |text| {
-                // Nobody sees the events if the terminal is closed.
-                let _ = printer.print(text);
-            });
-            let printer = Arc::new(Mutex::new(print));
-            self.printer = Some(Arc::clone(&printer));
-            self.follow(events, printer);
-        }
-        let mut good = true;
-        loop {
-            editor.set_helper(Some(Helper::new(self.session.client.clone(), runtime.handle().clone())));
-            match editor.readline(&self.prompt()) {
-                Ok(line) => {
-                    if !is_secret(&line) {
-                        // Only fails for histories that are written to a file at once.
-                        let _ = editor.add_history_entry(&line);
-                    }
-                    match runtime.block_on(self.line(&line)) {
-                        LineResult::Done => good = true,
-                        LineResult::Failed => good = false,
-                        LineResult::Nothing => {}
-                        LineResult::Quit => break,
-                    }
-                }
-                // Ctrl-C discards the line.
-                Err(ReadlineError::Interrupted) => {}
-                Err(ReadlineError::Eof) => break,
-                Err(error) => {
-                    self.fail("", &Failure::Rule(format!("can't read from the terminal: {error}")));
-                    return false;
-                }
-            }
-        }
-        if let Some(file) = &file
-            && let Err(error) = editor.save_history(file)
-        {
-            self.fail("", &Failure::Rule(format!("can't write the history file {}: {error}", file.display())));
-        }
-        good
-    }
 }
 
-/// Whether a line may contain a password. Such lines are not kept in the history.
-fn is_secret(line: &str) -> bool {
-    match words::split(line) {
-        Ok(words) => words.iter().any(|word| word.text.eq_ignore_ascii_case("addauth")),
-        Err(_) => line.to_ascii_lowercase().contains("addauth"),
-    }
-}
-
-fn event_text(event: &ClientEvent, json: bool) -> Option<String> {
-    if json { show::event_json(event).map(|value| value.to_string()) } else { show::event(event) }
-}
-
-/// Writes a line to standard output. Ignores errors, since the reader may have closed the pipe (`| head`).
-fn say(text: &str) {
-    let mut out = std::io::stdout().lock();
-    let _ = writeln!(out, "{}", for_stdout(text)).and_then(|()| out.flush());
+fn is_binary(data: &[u8]) -> bool {
+    str::from_utf8(data).is_err()
 }
 
 fn help(parsed: &Parsed) -> Result<Output, Failure> {
@@ -359,32 +329,6 @@ fn help(parsed: &Parsed) -> Result<Output, Failure> {
         Some(text) => {
             let command = table::find(text).ok_or_else(|| UsageError::Unknown(text.into()))?;
             Ok(Output::new(command.help(), json!({ "usage": command.usage(), "help": command.help })))
-        }
-    }
-}
-
-/// The history file: `ZEBU_CLI_HISTORY`, or a file in the home directory. `None` without either.
-fn history_file() -> Option<PathBuf> {
-    if let Some(file) = std::env::var_os("ZEBU_CLI_HISTORY") {
-        return (!file.is_empty()).then(|| file.into());
-    }
-    std::env::var_os(user::HOME_VARIABLE).map(|home| PathBuf::from(home).join(".zebu_cli_history"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn passwords_stay_out_of_the_history() {
-        for (line, secret) in [
-            ("addauth digest bob:pw", true),
-            ("  \"addauth\" digest bob:pw", true),
-            ("addauth digest \"bob:pw", true),
-            ("get /addauths", false),
-            ("create /a \"b c\"", false),
-        ] {
-            assert_eq!(is_secret(line), secret, "{line}");
         }
     }
 }

@@ -1,0 +1,107 @@
+//! `config` and `reconfig`: the members of the ensemble.
+
+use super::failure::Failure;
+use super::output::Output;
+use super::parse::Parsed;
+use super::session::{Session, odd};
+use super::values::wrong;
+use serde_json::json;
+use zebu_protocol::tree::path;
+use zebu_protocol::wire::client::{Request, Response};
+use zebu_server::config_file::parse_properties;
+
+impl Session {
+    pub(super) async fn config(&self, parsed: &Parsed) -> Result<Output, Failure> {
+        let get = Request::GetData { path: path::CONFIG.into(), watch: parsed.has("-w") };
+        let (data, stat) = match self.ask_outside_chroot(path::CONFIG, get).await? {
+            Response::Data(data, stat) => (data, stat),
+            other => return Err(odd(&other)),
+        };
+        let config = data.map_or_else(|| "null".into(), |data| String::from_utf8_lossy(&data).into_owned());
+        let (version, clients) = client_addresses(&config);
+        let short = format!("{version} {}", clients.join(","));
+        let json = json!({ "config": config, "version": version, "clients": clients });
+        let text = if parsed.has("-c") { short } else { config };
+        Ok(Output::new(text, json).with_stat(&stat, parsed.has("-s")))
+    }
+
+    pub(super) async fn reconfig(&self, parsed: &Parsed) -> Result<Output, Failure> {
+        let value = |flag| parsed.has(flag).then(|| parsed.values(flag).collect::<Vec<_>>().join(","));
+        let (joining, leaving, mut members) = (value("-add"), value("-remove"), value("-members"));
+        let file = parsed.value("-file");
+        let (whole, parts) = (members.is_some() || file.is_some(), joining.is_some() || leaving.is_some());
+        if whole && parts {
+            return Err(wrong("-file and -members can't be combined with -add or -remove"));
+        }
+        if members.is_some() && file.is_some() {
+            return Err(wrong("-file and -members can't be combined"));
+        }
+        if !whole && !parts {
+            return Err(wrong(format!("reconfig: no servers given; usage: {}", parsed.command.usage())));
+        }
+        if let Some(file) = file {
+            members = Some(members_in(file)?);
+        }
+        let config = match parsed.value("-v") {
+            None => -1,
+            Some(text) => i64::from_str_radix(text.trim_start_matches("0x"), 16)
+                .map_err(|_| wrong(format!("invalid value \"{text}\" for -v: expected a hexadecimal version")))?,
+        };
+        match self.ask(path::CONFIG, Request::Reconfig { joining, leaving, members, config }).await? {
+            Response::Data(data, stat) => {
+                let config = String::from_utf8_lossy(&data.unwrap_or_default()).into_owned();
+                let text = format!("Committed new configuration:\n{config}");
+                Ok(Output::new(text, json!({ "config": config })).with_stat(&stat, parsed.has("-s")))
+            }
+            other => Err(odd(&other)),
+        }
+    }
+}
+
+/// The members, groups and weights in a `zoo.cfg` or a dynamic configuration file, separated by commas.
+fn members_in(file: &str) -> Result<String, Failure> {
+    let bytes = std::fs::read(file).map_err(|error| Failure::Rule(format!("can't read {file}: {error}")))?;
+    let mut entries = parse_properties(file.as_ref(), &bytes).map_err(|error| Failure::Rule(error.to_string()))?;
+    entries.retain(|entry| ["server.", "group.", "weight."].iter().any(|kind| entry.key.starts_with(kind)));
+    if entries.is_empty() {
+        return Err(Failure::Rule(format!("{file} has no server.N line")));
+    }
+    Ok(entries.iter().map(|entry| format!("{}={}", entry.key, entry.value)).collect::<Vec<_>>().join(","))
+}
+
+/// The version of a configuration and the client addresses of its servers. A member has its client address after the
+/// `;`; it may be only a port.
+fn client_addresses(config: &str) -> (String, Vec<String>) {
+    let mut version = String::new();
+    let mut clients = Vec::new();
+    for (key, value) in config.lines().filter_map(|line| line.split_once('=')) {
+        if key.trim() == "version" {
+            version = value.trim().into();
+        } else if key.starts_with("server.")
+            && let Some((_, client)) = value.trim().split_once(';')
+        {
+            clients.push(if client.contains(':') { client.into() } else { format!("0.0.0.0:{client}") });
+        }
+    }
+    (version, clients)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn client_addresses_are_read_from_a_configuration() {
+        for (config, version, clients) in [
+            (
+                "server.1=a:1:2:participant;c:2181\nserver.2=b:1:2:observer;2182\nversion=1f",
+                "1f",
+                vec!["c:2181", "0.0.0.0:2182"],
+            ),
+            ("server.1=a:1:2\nversion=0", "0", vec![]),
+            ("null", "", vec![]),
+        ] {
+            assert_eq!(client_addresses(config), (version.into(), clients.into_iter().map(String::from).collect()));
+        }
+    }
+}

@@ -1,0 +1,124 @@
+//! The shell in a terminal: prompt, line editing and the history file.
+
+use super::complete::Helper;
+use super::events::Order;
+use super::failure::Failure;
+use super::shell::{LineResult, Shell};
+use super::words;
+use rustyline::error::ReadlineError;
+use rustyline::history::FileHistory;
+use rustyline::{CompletionType, Config, Editor, ExternalPrinter as _};
+use std::path::PathBuf;
+use std::time::Duration;
+use tokio::runtime::Runtime;
+use zebu_server::platform::user;
+
+/// How many commands the history file keeps.
+const MAX_HISTORY: usize = 1000;
+
+/// How long the first prompt waits for a session, since it can't change once it is shown.
+const FIRST_PROMPT: Duration = Duration::from_secs(1);
+
+/// Reads commands from the terminal until the user leaves. Returns whether the last one succeeded.
+pub fn run(shell: &mut Shell, runtime: &Runtime) -> Result<bool, Failure> {
+    let config = Config::builder().completion_type(CompletionType::List).auto_add_history(false);
+    let config = config.max_history_size(MAX_HISTORY).map(|config| config.build()).unwrap_or_default();
+    let mut editor = Editor::<Helper, FileHistory>::with_config(config)
+        .map_err(|error| Failure::Rule(format!("can't use the terminal: {error}")))?;
+
+    let file = history_file();
+    if let Some(file) = &file {
+        // There is no file on the first run.
+        let _ = editor.load_history(file);
+    }
+    // This fails if standard output is no terminal. Events then go there as in a script.
+    if let Ok(mut printer) = editor.create_external_printer() {
+        // Nobody sees the events if the terminal is closed.
+        shell.events.order(Order::Use(Box::new(move |text| drop(printer.print(text)))));
+    }
+    if let Ok(Err(failure)) = runtime.block_on(tokio::time::timeout(FIRST_PROMPT, shell.session.reach_server())) {
+        shell.fail("connect", &failure);
+    }
+
+    let good = read_commands(&mut editor, shell, runtime);
+    if let Some(file) = &file
+        && let Err(error) = editor.save_history(file)
+    {
+        shell.fail("", &Failure::Rule(format!("can't write the history file {}: {error}", file.display())));
+    }
+    good
+}
+
+fn read_commands(
+    editor: &mut Editor<Helper, FileHistory>,
+    shell: &mut Shell,
+    runtime: &Runtime,
+) -> Result<bool, Failure> {
+    let mut good = true;
+    loop {
+        editor.set_helper(Some(Helper::new(shell.session.client.clone(), runtime.handle().clone())));
+        let line = match editor.readline(&shell.prompt()) {
+            Ok(line) => line,
+            // Ctrl-C discards the line.
+            Err(ReadlineError::Interrupted) => continue,
+            Err(ReadlineError::Eof) => return Ok(good),
+            Err(error) => return Err(Failure::Rule(format!("can't read from the terminal: {error}"))),
+        };
+
+        if !is_secret(&line) {
+            // Only fails for histories that are written to a file at once.
+            let _ = editor.add_history_entry(&line);
+        }
+        match runtime.block_on(until_interrupted(shell, &line)) {
+            LineResult::Done => good = true,
+            LineResult::Failed => good = false,
+            LineResult::Nothing => {}
+            LineResult::Quit => return Ok(good),
+        }
+    }
+}
+
+/// Ctrl-C ends a long command, and keeps the session.
+async fn until_interrupted(shell: &mut Shell, line: &str) -> LineResult {
+    tokio::select! {
+        result = shell.line(line) => result,
+        Ok(()) = tokio::signal::ctrl_c() => {
+            shell.fail("", &Failure::Rule("interrupted; requests that were sent may still be executed".into()));
+            LineResult::Failed
+        }
+    }
+}
+
+/// Whether a line may contain a password. Such lines are not kept in the history.
+fn is_secret(line: &str) -> bool {
+    match words::split(line) {
+        Ok(words) => words.iter().any(|word| word.text.eq_ignore_ascii_case("addauth")),
+        Err(_) => line.to_ascii_lowercase().contains("addauth"),
+    }
+}
+
+/// The history file: `ZEBU_CLI_HISTORY`, or a file in the home directory. `None` without either.
+fn history_file() -> Option<PathBuf> {
+    if let Some(file) = std::env::var_os("ZEBU_CLI_HISTORY") {
+        return (!file.is_empty()).then(|| file.into());
+    }
+    std::env::var_os(user::HOME_VARIABLE).map(|home| PathBuf::from(home).join(".zebu_cli_history"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn passwords_stay_out_of_the_history() {
+        for (line, secret) in [
+            ("addauth digest bob:pw", true),
+            ("  \"addauth\" digest bob:pw", true),
+            ("addauth digest \"bob:pw", true),
+            ("get /addauths", false),
+            ("create /a \"b c\"", false),
+        ] {
+            assert_eq!(is_secret(line), secret, "{line}");
+        }
+    }
+}
