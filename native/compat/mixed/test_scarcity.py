@@ -14,7 +14,7 @@ class Scarcity(MixedTest):
         ensemble = self.ensemble = Mixed(self._testMethodName, kinds, **{"autopurge.purgeInterval": 1})
         ours = [server for server in ensemble.servers.values() if kind_of(server) == "zebu"]
         for server in ours:
-            mount_disk(self, server.folder / "version-2", 200)
+            mount_disk(self, server.folder / "version-2", 40)
         self.addCleanup(ensemble.close)
 
         early = ensemble.start().leader()
@@ -24,7 +24,7 @@ class Scarcity(MixedTest):
             ensemble.start()
 
         target = next(server for server in ensemble.servers.values() if kind_of(server) == writing)
-        filler = Filler(ensemble.client(target, timeout=30.0), 200_000, 10)
+        filler = Filler(ensemble.client(target, timeout=30.0), 100_000, 10)
         for _ in range(2):
             filler.fill()
             ensemble.all_serve()
