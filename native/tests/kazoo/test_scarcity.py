@@ -112,6 +112,7 @@ class Scarcity(EnsembleTest):
             self.assertRaises(BadArgumentsError, refused)
         self.assertEqual(server.zxid(), before)
 
+        self.assertIn("short of disk or memory", zebu("cli", "-s", server.address, "create", "/new").stderr)
         self.assertRaises(NodeExistsError, client.create, "/small")
         requests = [client.set_async("/small", data) for data in (b"abcde", b"too long", b"abc")]
         self.assertEqual(requests[2].get(timeout=PATIENCE).version, 2)

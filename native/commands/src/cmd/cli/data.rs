@@ -65,7 +65,7 @@ impl Session {
         let data = if parsed.has("-b") { data.as_deref().map(from_base64).transpose()? } else { data };
 
         let request = Request::SetData { path: path.into(), data: data.clone(), version };
-        match self.ask(path, request).await.map_err(|failure| explain_loss(failure, data.as_ref()))? {
+        match self.ask(path, request).await.map_err(|failure| explain_write(failure, data.as_ref()))? {
             Response::Stat(stat) => Ok(Output::done(path).with_stat(&stat, parsed.has("-s"))),
             other => Err(odd(&other)),
         }
@@ -100,7 +100,7 @@ impl Session {
             Err(failure @ Failure::Refused(ZkError::Unimplemented, _)) if ttl.is_some() => {
                 Err(failure.with_note("TTL znodes need extendedTypesEnabled=true on the servers"))
             }
-            Err(failure) => Err(explain_loss(failure, data.as_ref())),
+            Err(failure) => Err(explain_write(failure, data.as_ref())),
         }
     }
 
@@ -179,12 +179,15 @@ fn from_base64(data: &[u8]) -> Result<Bytes, Failure> {
     decoded.map(Bytes::from).map_err(|_| wrong("invalid data for -b: expected base64"))
 }
 
-/// A server closes the connection of a request that is too large, and gives no reason.
-fn explain_loss(failure: Failure, data: Option<&Bytes>) -> Failure {
+/// A server gives no reason if a request is too large, or if it has no room.
+fn explain_write(failure: Failure, data: Option<&Bytes>) -> Failure {
     match (&failure, data.map(Bytes::len)) {
         (Failure::NoAnswer(RequestError::Lost, _), Some(size @ 1024..)) => failure.with_note(format!(
             "the data has {size} bytes, and a server refuses requests above its jute.maxbuffer, 1048575 by default"
         )),
+        (Failure::Refused(ZkError::BadArguments, _), _) => failure.with_note(
+            "a server may be short of disk or memory, or the parent may have no sequence numbers left; see the leader's log",
+        ),
         _ => failure,
     }
 }
