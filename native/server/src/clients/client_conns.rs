@@ -295,6 +295,11 @@ impl ClientConns {
         self.queued.lock().drain(..).for_each(|link| link.wake.notify_one());
     }
 
+    /// The memory of all connections.
+    pub fn memory(&self) -> &Arc<Memory> {
+        &self.memory
+    }
+
     /// Calls [`ClientConns::relieve`] if the memory limit is reached.
     pub fn relieve_if_full(&self) {
         if self.memory.pressure() == Pressure::Full {

@@ -42,6 +42,8 @@ impl Add for Usage {
 #[derive(Debug)]
 pub struct Memory {
     limit: usize,
+    /// What the data leaves of the server's memory, which may be less than the limit.
+    room: AtomicUsize,
     used: AtomicUsize,
     /// The shared bytes of closed connections whose tasks have not ended yet. No other one is closed because of them.
     leaving: AtomicUsize,
@@ -59,7 +61,7 @@ impl Default for Memory {
 pub enum Pressure {
     /// No action is needed.
     None,
-    /// Stalled connections must be closed.
+    /// Stalled connections must be closed, and the others send one write at a time.
     Some,
     /// The limit is exceeded; any connection may be closed.
     Full,
@@ -68,7 +70,7 @@ pub enum Pressure {
 impl Memory {
     /// Creates it with a limit in bytes.
     pub fn new(limit: usize) -> Memory {
-        Memory { limit, used: AtomicUsize::new(0), leaving: AtomicUsize::new(0) }
+        Memory { limit, room: AtomicUsize::new(usize::MAX), used: AtomicUsize::new(0), leaving: AtomicUsize::new(0) }
     }
 
     /// The used bytes.
@@ -85,14 +87,20 @@ impl Memory {
 
     /// The limit in bytes.
     pub fn limit(&self) -> usize {
-        self.limit
+        self.limit.min(self.room.load(Relaxed))
+    }
+
+    /// Lowers the limit to `bytes`, until the next call.
+    pub fn set_room(&self, bytes: usize) {
+        self.room.store(bytes, Relaxed);
     }
 
     /// How close the usage is to the limit.
     pub fn pressure(&self) -> Pressure {
+        let limit = self.limit();
         match self.used() {
-            used if used > self.limit => Pressure::Full,
-            used if used > self.limit / 2 => Pressure::Some,
+            used if used > limit => Pressure::Full,
+            used if used > limit / 2 => Pressure::Some,
             _ => Pressure::None,
         }
     }

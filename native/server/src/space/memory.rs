@@ -9,6 +9,15 @@ const MARK: u64 = 80;
 /// Above this share, the data doesn't grow even if it was larger before.
 const LAST_MARK: u64 = 90;
 
+/// Client connections may use the memory up to the last mark, and always this share.
+const LEAST_FOR_CLIENTS: u64 = 4;
+
+/// How many bytes all client connections may use. `clients` is their present part of `resident`.
+pub(super) fn room_for_clients(resident: u64, clients: u64, limit: u64) -> u64 {
+    let rest = resident.saturating_sub(clients);
+    (limit / 100 * LAST_MARK).saturating_sub(rest).max(limit / 100 * LEAST_FOR_CLIENTS)
+}
+
 /// The memory of a server over time.
 #[derive(Debug, Default)]
 pub(super) struct MemoryWatch {

@@ -1,9 +1,10 @@
 //! The thread that measures the disks and the memory, and purges old files.
 
-use super::memory::MemoryWatch;
+use super::memory::{MemoryWatch, room_for_clients};
 use super::volumes::{self, Measured, Volumes};
 use super::warnings::{self, Warnings};
 use super::{Findings, MAX_WAIT, MIN_ALLOWANCE, SnapshotAdvice, Space};
+use crate::clients::memory::Memory;
 use crate::config_file::StorageCfg;
 use crate::metrics::process::resident_bytes;
 use crate::store::backlog::DiskBacklog;
@@ -44,6 +45,7 @@ pub struct Watched {
     pub space: Arc<Space>,
     pub tree: SharedTree,
     pub backlog: Arc<DiskBacklog>,
+    pub client_memory: Arc<Memory>,
     /// Otherwise the tree may be empty or incomplete.
     pub is_serving: Box<dyn Fn() -> bool + Send>,
     /// Has the owner thread look at the findings.
@@ -127,7 +129,7 @@ impl Worker {
 
     /// Publishes new findings. Returns whether a purge would help.
     fn measure(&mut self) -> bool {
-        let Watched { space, tree, backlog, id, .. } = &self.watched;
+        let Watched { space, tree, backlog, client_memory, id, .. } = &self.watched;
         let (taken, is_awaited) = {
             let mut state = space.state.lock();
             state.is_measurement_wanted = false;
@@ -149,6 +151,8 @@ impl Worker {
         let disks = measured.inspect_err(|error| debug!("{error}; assuming that there is room")).unwrap_or_default();
         let (resident, limit) = (resident_bytes().unwrap_or(0) as u64, usable_memory() as u64);
         let memory = self.memory.outlook(resident, limit, is_serving.then_some(plain_size + znodes * ZNODE_OVERHEAD));
+        let room = room_for_clients(resident, client_memory.used() as u64, limit);
+        client_memory.set_room(usize::try_from(room).unwrap_or(usize::MAX));
 
         let before = self.findings;
         let fullest = disks.iter().max_by_key(|one| one.outlook.restriction);

@@ -1,5 +1,6 @@
 //! What the disk has been given and has not synced yet. All of it is in memory, so those who bring more have to wait.
 
+use crate::support::memory_limit::queue_limit;
 use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
@@ -8,17 +9,14 @@ use tokio::sync::Notify;
 use tracing::{info, warn};
 use zebu_protocol::effect::Record;
 
-/// With more bytes the backlog is full.
-const FULL_BYTES: usize = 64 << 20;
-
 /// The approximate memory of a record in addition to its transaction.
 const OVERHEAD: usize = 256;
 
 /// How long after a sync a leader with a full backlog still reads from its learners.
 const LEARNERS_READ_FOR: Duration = Duration::from_secs(1);
 
-/// With more bytes it doesn't read from them at all, even if it loses its quorum by that.
-const LEARNERS_READ_UPTO: usize = 8 * FULL_BYTES;
+/// With so many times the [`queue_limit`] it doesn't read from them at all, even if it loses its quorum by that.
+const LEARNERS_READ_FACTOR: usize = 8;
 
 /// The time between two looks at whether the disk hangs.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
@@ -60,7 +58,7 @@ impl DiskBacklog {
 
     /// Whether more writes may be taken from this source.
     pub fn admits(&self, source: Source) -> bool {
-        let has_room = self.bytes() <= FULL_BYTES;
+        let has_room = self.bytes() <= queue_limit();
         match source {
             Source::Client => has_room && !self.hangs.load(SeqCst),
             // A learner whose disk hangs leaves its leader.
@@ -68,7 +66,8 @@ impl DiskBacklog {
             // Acknowledgements arrive behind forwarded writes. A leader whose disk is only slow must get them.
             Source::Learner => {
                 has_room
-                    || (self.bytes() <= LEARNERS_READ_UPTO && self.progress_at.lock().elapsed() < LEARNERS_READ_FOR)
+                    || (self.bytes() <= LEARNERS_READ_FACTOR * queue_limit()
+                        && self.progress_at.lock().elapsed() < LEARNERS_READ_FOR)
             }
         }
     }
@@ -163,13 +162,13 @@ mod tests {
     #[test]
     fn a_full_backlog_admits_only_learners_and_only_after_a_sync() {
         let (backlog, now) = (DiskBacklog::new(SYNC_TIME), Instant::now());
-        backlog.add(FULL_BYTES + 2, now - LEARNERS_READ_FOR);
+        backlog.add(queue_limit() + 2, now - LEARNERS_READ_FOR);
         assert_eq!(admitted(&backlog), [false; 3]);
         backlog.remove(1, now + SYNC_TIME);
         assert_eq!(admitted(&backlog), [false, false, true]);
-        backlog.add(LEARNERS_READ_UPTO, now);
+        backlog.add(LEARNERS_READ_FACTOR * queue_limit(), now);
         assert_eq!(admitted(&backlog), [false; 3]);
-        backlog.remove(LEARNERS_READ_UPTO + 1, now);
+        backlog.remove(LEARNERS_READ_FACTOR * queue_limit() + 1, now);
         assert_eq!(admitted(&backlog), [true; 3]);
     }
 

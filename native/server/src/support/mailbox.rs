@@ -1,5 +1,6 @@
 //! The owner thread's queue: many producers, and one consumer that takes batches.
 
+use super::memory_limit::queue_limit;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
@@ -12,11 +13,8 @@ use zebu_protocol::input::{Input, Submission};
 use zebu_protocol::wire::notification::Notification;
 use zebu_protocol::wire::peer::PeerMsg;
 
-/// When the queue reaches this length, producers that can wait should wait with [`Mailbox::room`].
+/// When the queue reaches this length or the [`queue_limit`], producers that can wait should wait with [`Mailbox::room`].
 const FULL: usize = 16 * 1024;
-
-/// The same for its size in bytes.
-const FULL_BYTES: usize = 64 << 20;
 
 /// The size of a batch in bytes. Packets are sent between two batches, and a larger one could exceed what may wait for a
 /// peer before anything is sent.
@@ -57,7 +55,7 @@ impl<Q> Queue<Q> {
     }
 
     fn is_full(&self) -> bool {
-        self.messages.len() >= FULL || self.bytes >= FULL_BYTES
+        self.messages.len() >= FULL || self.bytes >= queue_limit()
     }
 }
 
@@ -356,7 +354,7 @@ pub mod tests {
     async fn large_messages_fill_the_mailbox_too() {
         let mailbox: Mailbox<()> = Mailbox::new();
         let large = || {
-            let body = bytes::Bytes::from(vec![0; FULL_BYTES / 4]);
+            let body = bytes::Bytes::from(vec![0; queue_limit().div_ceil(4)]);
             let msg = PeerMsg::Snap { zxid: zebu_protocol::id::Zxid::ZERO, body };
             Input::Packet { conn: zebu_protocol::id::ConnId(1), msg }
         };

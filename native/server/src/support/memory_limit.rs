@@ -22,6 +22,11 @@ pub fn usable_memory() -> usize {
     CONFIGURED.load(Relaxed).min(*BYTES)
 }
 
+/// The bytes that may wait in one of the server's queues. Several can be full at once, beside a tree at its limit.
+pub fn queue_limit() -> usize {
+    (usable_memory() / 64).clamp(2 << 20, 64 << 20)
+}
+
 /// Lets the allocator give back memory that has been free for a second. It only does that when it frees a whole page,
 /// which a quiet server may not do for hours. A block of this size has a page of its own.
 pub fn return_free_memory() {

@@ -20,6 +20,7 @@ use super::connection_metrics::ConnectionMetrics;
 use crate::audit::WriteAudit;
 use crate::clients::client_conns::ConnHandle;
 use crate::clients::events::{EventRun, frames};
+use crate::clients::memory::{Pressure, SMALL};
 use crate::clients::message_queue::{MessageQueue, Queued};
 use crate::context::ServerContext;
 use crate::context::trace_mask::Kind;
@@ -388,8 +389,13 @@ impl Connection {
     fn may_read(&self) -> bool {
         let pending = self.link.pending();
         let all = self.outstanding();
-        let has_room = pending < MAX_PENDING && self.metrics.waiting_bytes() < MAX_PENDING_BYTES;
+        let has_room = pending < MAX_PENDING && self.may_hold(self.metrics.waiting_bytes());
         (pending == 0 || (has_room && all < self.context.limits.rules.outstanding)) && !self.context.limits.stalls(all)
+    }
+
+    /// Whether more requests may follow those with these bytes. A writer is slowed down before it has to be closed.
+    fn may_hold(&self, bytes: usize) -> bool {
+        bytes <= SMALL || (bytes < MAX_PENDING_BYTES && self.context.conns.memory().pressure() == Pressure::None)
     }
 
     /// The number of outstanding requests of all connections, including recent changes of this one.
