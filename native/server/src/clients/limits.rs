@@ -214,6 +214,7 @@ mod tests {
 
     fn limits(change: impl Fn(&mut ClientLimits)) -> Limits {
         let mut rules = ClientLimits {
+            server_memory: usize::MAX,
             max_connections: 0,
             outstanding: 1000,
             max_requests: 0,

@@ -58,7 +58,7 @@ fn a_gap_is_refused_and_the_state_before_it_is_offered() {
 fn a_snapshot_with_later_transactions_is_passed_over() {
     let (disk, tree) = three_epochs();
     let fuzzy = disk.dir().join("snapshot.300000001");
-    snapshots::write_as(&fuzzy, &tree, Compression::None).expect("written");
+    snapshots::write_as(&fuzzy, &tree, Compression::None, 0).expect("written");
     for (counter, count) in [(1, 7), (2, 8)] {
         assert_eq!(state(&disk, Until::Zxid(at(3, counter))), Ok((at(3, counter), count)));
     }

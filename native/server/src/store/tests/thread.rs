@@ -75,7 +75,7 @@ fn an_idle_log_is_sealed() {
     let (storage, said) = start(&disk, true);
     let is_sealed = |_| {
         std::thread::sleep(Duration::from_millis(50));
-        let mut scanner = source::scan(&disk.log(z(1)), ReadAhead::On).expect("read");
+        let mut scanner = log_source::scan(&disk.log(z(1)), ReadAhead::On).expect("read");
         while scanner.next_record().expect("read").is_some() {}
         scanner.synced() == Some(scanner.end().expect("the end").at())
     };
