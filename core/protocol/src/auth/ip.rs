@@ -3,7 +3,7 @@
 use core::net::Ipv6Addr;
 
 /// An address as a number, the number of bits in its family, and the number of bits to compare.
-struct Range {
+pub(super) struct Range {
     value: u128,
     width: u32,
     bits: u32,
@@ -11,7 +11,7 @@ struct Range {
 
 impl Range {
     /// `addr` or `addr/bits`, of either family.
-    fn parse(text: &str) -> Option<Range> {
+    pub(super) fn parse(text: &str) -> Option<Range> {
         let (addr, bits) = match text.split_once('/') {
             Some((addr, bits)) => (addr, Some(bits.parse::<u32>().ok()?)),
             None => (text, None),
@@ -22,6 +22,11 @@ impl Range {
         };
         let bits = bits.unwrap_or(width);
         (bits <= width).then_some(Range { value, width, bits })
+    }
+
+    /// Whether an address is in the range. Addresses of the other family never are.
+    pub(super) fn contains(&self, addr: &Range) -> bool {
+        self.width == addr.width && self.prefix(self.bits) == addr.prefix(self.bits)
     }
 
     /// The bits to compare.
@@ -48,7 +53,7 @@ pub fn is_valid(id: &str) -> bool {
 /// Whether the client's address `addr` is in `range`. Addresses of the other family never are.
 pub fn matches(range: &str, addr: &str) -> bool {
     let (Some(range), Some(addr)) = (Range::parse(range), Range::parse(addr)) else { return false };
-    range.width == addr.width && range.prefix(range.bits) == addr.prefix(range.bits)
+    range.contains(&addr)
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ mod acl_cache;
 pub mod digest;
 mod digest_hash;
 pub mod digest_md5;
+mod grants;
 pub mod ip;
 mod renamed;
 pub mod sasl;
@@ -14,6 +15,7 @@ pub mod x509;
 
 pub use acl_cache::AclCache;
 pub use digest_hash::DigestHash;
+pub(crate) use grants::Grants;
 #[doc(hidden)]
 pub use renamed::*;
 
@@ -33,6 +35,9 @@ pub const SUPER: &str = "super";
 /// The most bytes that the identities of a connection may have when encoded. They are sent to the leader with each
 /// write, and the size of a request is limited.
 pub const MAX_IDS: usize = 64 << 10;
+
+/// With more identities than this, it is faster to prepare an ACL than to compare each entry with all of them.
+const FEW_IDS: usize = 16;
 
 /// The identities that an auth packet proves. `ids` are those that the connection already has. `None` if the packet
 /// proves nothing, so the connection must be closed.
@@ -73,6 +78,10 @@ fn identity(scheme: &str, id: &str) -> Id {
 /// Whether `list` gives a client with the identities `ids` one of the permissions `perms`. An empty list permits
 /// everything. Superusers may always do everything.
 pub fn permits(rules: &AccessRules, list: &[Acl], perms: i32, ids: &[Id]) -> bool {
+    if ids.len() > FEW_IDS {
+        return Grants::new(rules, list, perms).permit(ids);
+    }
+
     rules.skip_acl
         || list.is_empty()
         || list.iter().any(|acl| acl.perms & perms != 0 && id_matches(rules, &acl.id, ids))

@@ -5,7 +5,7 @@
 pub use self::MAX_MULTI_READ as MULTI_READ_MAX;
 
 use super::count::Count;
-use super::watch::{Watch, WatchRegistry};
+use super::watch::{Audience, Watch, WatchRegistry};
 use crate::auth::{self, AclCache};
 use crate::collections::Names;
 use crate::error::ZkError;
@@ -146,9 +146,9 @@ impl ReadState {
     pub fn apply_notifying(&mut self, txn: &Txn, mut notify: impl FnMut(&[(ClientConnId, WatcherEvent)])) -> Applied {
         let applied = self.tree.apply_for(txn, &|path| self.watches.may_fire(path));
 
-        let mut fired = Vec::new();
+        let (mut fired, mut audience) = (Vec::new(), Audience::default());
         for change in &applied.changes {
-            self.watches.fire(self.tree.rules(), change, &mut fired);
+            self.watches.fire_next(self.tree.rules(), change, &mut audience, &mut fired);
             notify(&fired);
             fired.clear();
         }
@@ -157,8 +157,8 @@ impl ReadState {
 
     fn fire(&mut self, applied: Applied, fired: &mut Vec<(ClientConnId, WatcherEvent)>) -> Applied {
         if !self.watches.is_empty() {
-            let rules = self.tree.rules();
-            applied.changes.iter().for_each(|change| self.watches.fire(rules, change, fired));
+            let (rules, mut audience) = (self.tree.rules(), Audience::default());
+            applied.changes.iter().for_each(|change| self.watches.fire_next(rules, change, &mut audience, fired));
         }
         applied
     }

@@ -7,13 +7,13 @@
 
 mod table;
 
-use crate::auth;
+use crate::auth::{self, Grants};
 use crate::collections::{BTreeMap, BTreeSet, order};
 use crate::config::AccessRules;
 use crate::id::ClientConnId;
 use crate::tree::{Change, path};
 use crate::wire::client::{AddWatchMode, EventKind, WatchType, WatcherEvent};
-use crate::wire::record::{Id, perms};
+use crate::wire::record::{Acl, Id, perms};
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -300,6 +300,17 @@ impl WatchRegistry {
     /// `rules` contains the rules of access. The changes of a transaction must be passed in order, as
     /// [`crate::tree::Applied`] lists them.
     pub fn fire(&mut self, rules: &AccessRules, change: &Change, fired: &mut Vec<(ClientConnId, WatcherEvent)>) {
+        self.fire_next(rules, change, &mut Audience::default(), fired);
+    }
+
+    /// Like [`WatchRegistry::fire`], with the `audience` that the earlier changes of the same transaction have left.
+    pub(super) fn fire_next(
+        &mut self,
+        rules: &AccessRules,
+        change: &Change,
+        audience: &mut Audience,
+        fired: &mut Vec<(ClientConnId, WatcherEvent)>,
+    ) {
         let path = &*change.path;
         let (data, child) = match change.kind {
             EventKind::Created | EventKind::DataChanged => (true, false),
@@ -318,7 +329,12 @@ impl WatchRegistry {
             recipients.add(self.table(Watch::Child), path);
         }
         recipients.add(self.table(Watch::Persistent), path);
-        self.notify(rules, change, recipients.conns(), fired);
+
+        let conns = recipients.conns();
+        let is_open = conns.is_empty() || auth::permits(rules, &change.acl, perms::READ, &[]);
+        let readers = if is_open { &conns[..] } else { self.readers(rules, &change.acl, conns, audience) };
+        fired.extend(readers.iter().map(|conn| (*conn, WatcherEvent { kind: change.kind, path: change.path.clone() })));
+
         if data {
             self.remove_fired(Watch::Data, path);
         }
@@ -327,26 +343,21 @@ impl WatchRegistry {
         }
     }
 
-    fn notify(
+    /// Those of the `watchers` that may read a znode with this ACL.
+    fn readers<'a>(
         &self,
         rules: &AccessRules,
-        change: &Change,
-        conns: Vec<ClientConnId>,
-        fired: &mut Vec<(ClientConnId, WatcherEvent)>,
-    ) {
-        if conns.is_empty() {
-            return;
+        acl: &Arc<[Acl]>,
+        watchers: Vec<ClientConnId>,
+        last: &'a mut Audience,
+    ) -> &'a [ClientConnId] {
+        if !last.acl.as_ref().is_some_and(|last| Arc::ptr_eq(last, acl)) || last.watchers != watchers {
+            let grants = Grants::new(rules, acl, perms::READ);
+            let mut readers = watchers.clone();
+            readers.retain(|conn| self.watchers.get(conn).is_some_and(|watcher| grants.permit(&watcher.auth)));
+            *last = Audience { acl: Some(acl.clone()), watchers, readers };
         }
-        let open = auth::permits(rules, &change.acl, perms::READ, &[]);
-        // Many watchers have the same identities, so check each set of identities only once.
-        let mut permitted: BTreeMap<&[Id], bool> = BTreeMap::new();
-        let mut may_read = |conn: &ClientConnId| {
-            let check =
-                |ids| *permitted.entry(ids).or_insert_with(|| auth::permits(rules, &change.acl, perms::READ, ids));
-            open || self.watchers.get(conn).map(|watcher| &*watcher.auth).is_some_and(check)
-        };
-        let event = || WatcherEvent { kind: change.kind, path: change.path.clone() };
-        fired.extend(conns.into_iter().filter(|conn| may_read(conn)).map(|conn| (conn, event())));
+        &last.readers
     }
 
     /// Removes all one-shot watches of this kind on the path.
@@ -413,6 +424,15 @@ impl WatchRegistry {
     pub fn is_empty(&self) -> bool {
         self.watchers.is_empty()
     }
+}
+
+/// The watchers of the last protected znode that a transaction has changed, and those of them that may read it. The next
+/// znode usually has the same ACL and the same watchers.
+#[derive(Default)]
+pub(super) struct Audience {
+    acl: Option<Arc<[Acl]>>,
+    watchers: Vec<ClientConnId>,
+    readers: Vec<ClientConnId>,
 }
 
 /// The connections that a change concerns, collected from several tables.
