@@ -2,4 +2,5 @@
 
 pub mod client_port;
 pub mod observer_port;
+mod turn;
 mod watch_cleanup;

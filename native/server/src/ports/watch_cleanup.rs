@@ -1,14 +1,12 @@
 //! Removes the watches of closed connections in steps. The owner thread would remove them all at once, while it holds
 //! the lock of the tree.
 
+use super::turn::in_turns;
 use crate::context::ServerContext;
 use crate::store::shared_tree::SharedTree;
 use crate::support::task;
+use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::time::Duration;
-use tokio::sync::Mutex;
-use tokio::time::{sleep, timeout};
-use tracing::debug;
 use zebu_protocol::id::ClientConnId;
 use zebu_protocol::input::{Input, Submission};
 use zebu_protocol::server::ReadStore as _;
@@ -16,12 +14,8 @@ use zebu_protocol::server::ReadStore as _;
 /// The watches on this many paths are left to the owner thread.
 const FEW: usize = 64;
 
-/// After this many paths, requests have the tree for a [`PAUSE`].
-const STEP: usize = 2048;
-const PAUSE: Duration = Duration::from_millis(1);
-
-/// After this time the owner thread removes the rest. Otherwise clients could leave watches faster than they go.
-const MAX_DURATION: Duration = Duration::from_secs(10);
+/// The lock is released after this many paths.
+const STEP: usize = 256;
 
 /// Tells the owner thread that a connection has ended, once few of its watches are left.
 pub fn connection_ended(context: &Arc<ServerContext>, conn: ClientConnId) {
@@ -32,26 +26,17 @@ pub fn connection_ended(context: &Arc<ServerContext>, conn: ClientConnId) {
 
     let context = context.clone();
     task::spawn(async move {
-        if timeout(MAX_DURATION, remove_in_steps(&context.tree, conn)).await.is_err() {
-            debug!("a closed connection still has watches after {MAX_DURATION:?}, removing them at once");
-        }
+        remove_in_steps(&context.tree, conn).await;
         context.owner.push(gone);
     });
 }
 
+/// A setWatches waits in the same line, so clients that reconnect don't leave watches faster than they go.
 async fn remove_in_steps(tree: &SharedTree, conn: ClientConnId) {
-    // Connections share a step, since thousands may close at once.
-    static LEFT_OF_STEP: Mutex<usize> = Mutex::const_new(STEP);
-
-    let mut left = LEFT_OF_STEP.lock().await;
-    loop {
-        *left -= tree.remove_watches(conn, *left);
-        if *left > 0 {
-            return;
-        }
-        *left = STEP;
-        sleep(PAUSE).await;
-    }
+    in_turns(
+        || if tree.remove_watches(conn, STEP) < STEP { ControlFlow::Break(()) } else { ControlFlow::Continue(()) },
+    )
+    .await;
 }
 
 #[cfg(test)]
@@ -59,20 +44,24 @@ mod tests {
     use super::*;
     use crate::clients::client_conns::ClientConns;
     use crate::metrics::Metrics;
-    use std::task::{Context, Waker};
     use zebu_protocol::processor::Watch;
 
     #[tokio::test]
     async fn the_tree_is_free_between_the_steps() {
+        const ALL: usize = 200 * STEP;
         let mut tree = SharedTree::new(Arc::new(ClientConns::new(usize::MAX)), Arc::new(Metrics::new()));
         let conn = ClientConnId(1);
-        tree.apply(|state, _| (0..3 * STEP).for_each(|n| state.watches.add(conn, &format!("/{n}"), Watch::Data)));
+        tree.apply(|state, _| (0..ALL).for_each(|n| state.watches.add(conn, &format!("/{n}"), Watch::Data)));
 
-        let mut removal = std::pin::pin!(remove_in_steps(&tree, conn));
-        assert!(removal.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
-        assert!(tree.read(|state| state.watches.len()) >= 2 * STEP);
-
-        removal.await;
-        assert!(tree.read(|state| state.watches.is_empty()));
+        let first_change = async {
+            loop {
+                match tree.read(|state| state.watches.len()) {
+                    ALL => tokio::task::yield_now().await,
+                    left => return left,
+                }
+            }
+        };
+        let ((), left) = tokio::join!(remove_in_steps(&tree, conn), first_change);
+        assert!(left > 0 && tree.read(|state| state.watches.is_empty()));
     }
 }

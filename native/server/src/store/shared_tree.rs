@@ -10,18 +10,19 @@ use crate::clients::message_queue::MessageQueue;
 use crate::metrics::Metrics;
 use crate::metrics::groups::ApplyMetrics;
 use crate::support::files::ReadAhead;
-use parking_lot::{RwLock, RwLockReadGuard};
+use parking_lot::RwLock;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 use zebu_protocol::disk::names::Compression;
+use zebu_protocol::effect::ToClient;
 use zebu_protocol::id::{ClientConnId, Zxid};
 use zebu_protocol::processor::ReadState;
 use zebu_protocol::processor::read::{Found, Requester, changes_watches};
 use zebu_protocol::server::ReadStore;
 use zebu_protocol::server::read_store::Fired;
 use zebu_protocol::tree::{Applied, Tree};
-use zebu_protocol::wire::client::{EventKind, Request, WatcherEvent};
+use zebu_protocol::wire::client::{EventKind, Request};
 use zebu_protocol::wire::record::Id;
 use zebu_protocol::wire::txn::Txn;
 
@@ -45,56 +46,31 @@ impl SharedTree {
         f(&mut self.state.write().tree)
     }
 
-    /// Executes a read. Returns the tree's zxid, the events that the read itself triggers, and the result. The caller
-    /// encodes the response without holding the lock.
+    /// Executes a read. Returns the tree's zxid and the result. The caller encodes the response without holding the lock.
     ///
     /// Messages that wait in the client's outbox are moved to `messages`. They include the events of all changes that the
     /// response shows, and have to be sent before it. Later events are not included: an event for a watch that this read
-    /// sets must be sent after the response.
+    /// sets must be sent after the response. Those that a setWatches has missed are added.
     pub fn find(
         &self,
         requester: Requester<'_>,
         request: &Request,
         outbox: &ConnHandle,
         messages: &mut MessageQueue,
-    ) -> (Zxid, Vec<WatcherEvent>, Found) {
-        if let Request::GetAllChildrenNumber { path } = request {
-            return self.count(requester, path, outbox, messages);
-        }
+    ) -> (Zxid, Found) {
         // A read that needs the exclusive lock does not take the shared lock first.
         if !changes_watches(request) {
             let state = self.state.read();
             if let Some(found) = state.find_shared(requester, request) {
                 outbox.drain_into(messages);
-                return (state.tree.applied(), Vec::new(), found);
+                return (state.tree.applied(), found);
             }
         }
         let mut state = self.state.write();
         let (events, found) = state.find(requester, request);
         outbox.drain_into(messages);
-        (state.tree.applied(), events, found)
-    }
-
-    /// Counts the descendants of a znode. There may be millions, so the lock is released now and then to apply
-    /// transactions.
-    fn count(
-        &self,
-        requester: Requester<'_>,
-        path: &str,
-        outbox: &ConnHandle,
-        messages: &mut MessageQueue,
-    ) -> (Zxid, Vec<WatcherEvent>, Found) {
-        let mut state = self.state.read();
-        let mut count = state.count(requester, path);
-        let outcome = loop {
-            match count.as_mut().map(|count| count.step(&state.tree)) {
-                Ok(None) => RwLockReadGuard::bump(&mut state),
-                Ok(Some(response)) => break Ok(response),
-                Err(error) => break Err(*error),
-            }
-        };
-        outbox.drain_into(messages);
-        (state.tree.applied(), Vec::new(), Found::Outcome(outcome))
+        events.into_iter().for_each(|missed| messages.push_back(ToClient::Event(missed).into()));
+        (state.tree.applied(), found)
     }
 
     /// Removes a connection's watches on at most `most` paths. Returns the number of these paths.

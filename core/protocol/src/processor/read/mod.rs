@@ -3,6 +3,7 @@
 // The old name.
 #[doc(hidden)]
 pub use self::MAX_MULTI_READ as MULTI_READ_MAX;
+pub use crate::wire::client::Member;
 
 use super::count::Count;
 use super::watch::{Audience, Watch, WatchRegistry};
@@ -68,15 +69,6 @@ pub enum Found {
     Paths(Vec<Arc<str>>),
 }
 
-/// One result of a multiRead.
-#[derive(Clone, Debug)]
-pub enum Member {
-    /// A complete result.
-    Result(OpResult),
-    /// The children of a znode.
-    Children(Arc<Names>),
-}
-
 impl Found {
     /// The error, if the read failed.
     pub fn error(&self) -> Option<ZkError> {
@@ -90,17 +82,15 @@ impl Found {
             Found::Children(names, None) => Response::Children(listed(&names)),
             Found::Children(names, Some(stat)) => Response::Children2(listed(&names), stat),
             Found::Paths(paths) => Response::Children(paths.iter().map(|path| path.to_string()).collect()),
-            Found::Members(members) => Response::Multi(members.into_iter().map(Member::result).collect()),
+            Found::Members(members) => Response::Multi(members.into_iter().map(result_of).collect()),
         })
     }
 }
 
-impl Member {
-    fn result(self) -> OpResult {
-        match self {
-            Member::Result(result) => result,
-            Member::Children(names) => OpResult::Children(listed(&names)),
-        }
+fn result_of(member: Member) -> OpResult {
+    match member {
+        Member::Result(result) => result,
+        Member::Children(names) => OpResult::Children(listed(&names)),
     }
 }
 

@@ -1,68 +1,184 @@
-//! The reply to a getChildren or getChildren2, encoded in pieces as the client reads them. A znode may have millions of
+//! A reply whose size the request doesn't limit, encoded in pieces as the client reads them. A znode may have millions of
 //! children, and many clients may ask for them at the same time.
 
-use super::ReplyHeader;
+use super::request::{END_OF_MULTI, put_multi_header};
+use super::{OpResult, ReplyHeader};
 use crate::collections::Names;
 use crate::id::Zxid;
 use crate::wire::jute::Put as _;
+use crate::wire::op::OpCode;
 use crate::wire::record::Stat;
 use alloc::sync::Arc;
+use alloc::vec::{self, Vec};
 use bytes::{BufMut as _, Bytes, BytesMut};
 
-/// The size of the part before the names: the length of the frame, the header, and the number of names.
-const HEAD: usize = 4 + 16 + 4;
+/// The size of the length of the frame and of the header.
+const HEAD: usize = 4 + 16;
+
+/// The size of the header before each result of a multiRead, and after the last one.
+const MULTI_HEADER: usize = 4 + 1 + 4;
+
+/// One result of a multiRead.
+#[derive(Clone, Debug)]
+pub enum Member {
+    /// A complete result.
+    Result(OpResult),
+    /// The children of a znode.
+    Children(Arc<Names>),
+}
 
 /// The part of a reply that is not encoded yet.
 #[derive(Clone, Debug)]
 pub struct Listing {
-    names: Arc<Names>,
-    /// The next block of names.
-    next: usize,
-    /// Sent after the names.
-    stat: Option<Stat>,
+    size: usize,
+    /// The number that follows the header, if there is one.
+    count: Option<usize>,
+    /// The names that are being sent, and their next block.
+    names: Option<(Arc<Names>, usize)>,
+    rest: Rest,
+}
+
+/// What follows the names.
+#[derive(Clone, Debug)]
+enum Rest {
+    Nothing,
+    Stat(Stat),
+    Paths(vec::IntoIter<Arc<str>>),
+    Members(vec::IntoIter<Member>),
 }
 
 impl Listing {
     /// A reply with these children. With a Stat, it answers a getChildren2.
     pub fn new(names: Arc<Names>, stat: Option<Stat>) -> Listing {
-        Listing { names, next: 0, stat }
+        let size = HEAD + size_of_names(&names) + stat.map_or(0, |_| Stat::SIZE);
+        Listing {
+            size,
+            count: Some(names.len()),
+            names: Some((names, 0)),
+            rest: stat.map_or(Rest::Nothing, Rest::Stat),
+        }
+    }
+
+    /// The reply to a getEphemerals.
+    pub fn of_paths(paths: Vec<Arc<str>>) -> Listing {
+        let size = HEAD + 4 + paths.iter().map(|path| 4 + path.len()).sum::<usize>();
+        Listing { size, count: Some(paths.len()), names: None, rest: Rest::Paths(paths.into_iter()) }
+    }
+
+    /// The reply to a multiRead.
+    pub fn of_members(members: Vec<Member>) -> Listing {
+        let size = HEAD + members.iter().map(Member::size).sum::<usize>() + MULTI_HEADER;
+        Listing { size, count: None, names: None, rest: Rest::Members(members.into_iter()) }
     }
 
     /// The size of the whole frame, including its length.
     pub fn size(&self) -> usize {
-        HEAD + 4 * self.names.len() + self.names.bytes() + self.stat.map_or(0, |_| Stat::SIZE)
+        self.size
     }
 
-    /// The memory that it uses, in bytes. Shared memory is divided equally among its users.
+    /// The memory that it uses, in bytes. Shared names are divided equally among their users. Paths and data count in
+    /// full, since the tree may no longer have them.
     pub fn held(&self) -> usize {
-        self.names.held() / Arc::strong_count(&self.names)
+        let names = self.names.as_ref().map_or(0, |(names, _)| names.held() / Arc::strong_count(names));
+        names
+            + match &self.rest {
+                Rest::Nothing | Rest::Stat(_) => 0,
+                Rest::Paths(paths) => paths.as_slice().iter().map(|path| size_of_val(path) + path.len()).sum(),
+                Rest::Members(members) => members.as_slice().iter().map(|one| size_of_val(one) + one.size()).sum(),
+            }
     }
 
-    /// The start of the frame, before the names. `None` if the reply is too large for a frame.
+    /// The start of the frame, before the first piece. `None` if the reply is too large for a frame.
     pub fn head(&self, xid: i32, zxid: Zxid) -> Option<Bytes> {
-        let length = i32::try_from(self.size() - 4).ok()?;
-        let count = i32::try_from(self.names.len()).ok()?;
-        let mut head = BytesMut::with_capacity(HEAD);
-        head.put_i32(length);
+        let mut head = BytesMut::with_capacity(HEAD + 4);
+        head.put_i32(i32::try_from(self.size - 4).ok()?);
         ReplyHeader { xid, zxid, err: 0 }.encode(&mut head);
-        head.put_i32(count);
+        if let Some(count) = self.count {
+            head.put_i32(i32::try_from(count).ok()?);
+        }
         Some(head.freeze())
     }
 
     /// Appends the next part, until `out` has `enough` bytes or the frame is complete. Returns whether it is complete.
     pub fn append(&mut self, out: &mut BytesMut, enough: usize) -> bool {
         while out.len() < enough {
-            let Some(names) = self.names.block(self.next) else {
-                if let Some(stat) = self.stat.take() {
-                    stat.encode(out);
-                }
+            if !self.append_names(out) && !self.append_rest(out) {
                 return true;
-            };
-            names.for_each(|name| out.put_ustring(name));
-            self.next += 1;
+            }
         }
         false
     }
+
+    /// Appends a block of names. False if none is left.
+    fn append_names(&mut self, out: &mut BytesMut) -> bool {
+        let Some((names, next)) = &mut self.names else { return false };
+        let Some(block) = names.block(*next) else { return false };
+        block.for_each(|name| out.put_ustring(name));
+        *next += 1;
+        true
+    }
+
+    /// Appends an item, or the end of the reply. False after the end.
+    fn append_rest(&mut self, out: &mut BytesMut) -> bool {
+        match &mut self.rest {
+            Rest::Nothing => {}
+            Rest::Stat(stat) => stat.encode(out),
+            Rest::Paths(paths) => {
+                if let Some(path) = paths.next() {
+                    out.put_ustring(&path);
+                    return true;
+                }
+            }
+            Rest::Members(members) => {
+                if let Some(member) = members.next() {
+                    self.names = member.begin(out).map(|names| (names, 0));
+                    return true;
+                }
+                put_multi_header(END_OF_MULTI, out);
+            }
+        }
+
+        self.rest = Rest::Nothing;
+        false
+    }
+}
+
+impl Member {
+    /// Its encoded size.
+    fn size(&self) -> usize {
+        match self {
+            Member::Children(names) => MULTI_HEADER + size_of_names(names),
+            Member::Result(OpResult::Data(data, _)) => {
+                MULTI_HEADER + 4 + data.as_ref().map_or(0, Bytes::len) + Stat::SIZE
+            }
+            Member::Result(short) => {
+                let mut encoded = BytesMut::with_capacity(MULTI_HEADER + 4);
+                short.encode(&mut encoded);
+                encoded.len()
+            }
+        }
+    }
+
+    /// Appends all of it except the names, which it returns.
+    fn begin(self, out: &mut BytesMut) -> Option<Arc<Names>> {
+        match self {
+            Member::Result(result) => {
+                result.encode(out);
+                None
+            }
+            Member::Children(names) => {
+                put_multi_header((OpCode::GetChildren.code(), false, 0), out);
+                // `Listing::head` has checked that the whole reply is shorter.
+                out.put_i32(i32::try_from(names.len()).unwrap_or(i32::MAX));
+                Some(names)
+            }
+        }
+    }
+}
+
+/// The encoded size of a list of names.
+fn size_of_names(names: &Names) -> usize {
+    4 + 4 * names.len() + names.bytes()
 }
 
 #[cfg(test)]
@@ -71,7 +187,21 @@ mod tests {
     use crate::wire::client::{Response, reply_frame};
     use alloc::format;
     use alloc::string::String;
-    use alloc::vec::Vec;
+
+    fn assert_pieces_form(listing: &Listing, response: Response) {
+        let whole = reply_frame(5, Zxid(9), &Ok(response));
+        assert_eq!(listing.size(), whole.len());
+
+        for enough in [1, 100, usize::MAX] {
+            let (mut listing, mut piece) = (listing.clone(), BytesMut::new());
+            let mut all = listing.head(5, Zxid(9)).expect("fits").to_vec();
+            while !listing.append(&mut piece, enough) {
+                all.extend_from_slice(&piece.split());
+            }
+            all.extend_from_slice(&piece);
+            assert_eq!(all, whole);
+        }
+    }
 
     #[test]
     fn the_pieces_form_the_reply() {
@@ -79,22 +209,17 @@ mod tests {
         for count in [0, 1, 1000] {
             let names: Vec<String> = (0..count).map(|n| format!("{n:05}")).collect();
             let shared: Arc<Names> = Arc::new(names.iter().map(String::as_str).collect());
-            for (stat, response) in
-                [(None, Response::Children(names.clone())), (Some(stat), Response::Children2(names.clone(), stat))]
-            {
-                let whole = reply_frame(5, Zxid(9), &Ok(response));
-                for enough in [1, 100, usize::MAX] {
-                    let mut listing = Listing::new(shared.clone(), stat);
-                    assert_eq!(listing.size(), whole.len());
-                    let mut all = listing.head(5, Zxid(9)).expect("fits").to_vec();
-                    let mut piece = BytesMut::new();
-                    while !listing.append(&mut piece, enough) {
-                        all.extend_from_slice(&piece.split());
-                    }
-                    all.extend_from_slice(&piece);
-                    assert_eq!(all, whole);
-                }
-            }
+            assert_pieces_form(&Listing::new(shared.clone(), None), Response::Children(names.clone()));
+            assert_pieces_form(&Listing::new(shared.clone(), Some(stat)), Response::Children2(names.clone(), stat));
+
+            let paths = names.iter().map(|name| name.as_str().into()).collect();
+            assert_pieces_form(&Listing::of_paths(paths), Response::Children(names.clone()));
+
+            let short = [OpResult::Data(None, stat), OpResult::Data(Some("data".into()), stat), OpResult::Error(-101)];
+            let members = short.iter().flat_map(|one| [Member::Result(one.clone()), Member::Children(shared.clone())]);
+            let results = short.iter().flat_map(|one| [one.clone(), OpResult::Children(names.clone())]);
+            assert_pieces_form(&Listing::of_members(members.collect()), Response::Multi(results.collect()));
         }
+        assert_pieces_form(&Listing::of_members(Vec::new()), Response::Multi(Vec::new()));
     }
 }

@@ -158,7 +158,7 @@ impl Response {
 }
 
 impl OpResult {
-    fn encode(&self, out: &mut BytesMut) {
+    pub(super) fn encode(&self, out: &mut BytesMut) {
         let (op, err) = match self {
             OpResult::Create(_) => (OpCode::Create.code(), 0),
             OpResult::Create2(..) => (OpCode::Create2.code(), 0),

@@ -4,6 +4,7 @@ mod disk_wait;
 mod finishing;
 mod incoming;
 mod kerberos;
+mod long_read;
 mod memory;
 mod password;
 mod read_allowance;
@@ -26,9 +27,11 @@ use crate::context::ServerContext;
 use crate::context::trace_mask::Kind;
 use crate::kerberos::{Acceptor, Exchange};
 use crate::monitoring::four_letter;
+use crate::ports::turn::Turn;
 use crate::store::backlog::Source;
 use bytes::{Bytes, BytesMut};
 use incoming::Incoming;
+use long_read::LongRead;
 use read_allowance::ReadAllowance;
 use reading::FoundRead;
 use sizes::WRITE_SIZE;
@@ -90,6 +93,9 @@ pub struct Connection {
     inbox: MessageQueue,
     /// A read whose response follows the messages in `inbox`, and precedes all later ones.
     found: Option<Box<FoundRead>>,
+    /// A read that continues when the responses before it are written.
+    long_read: Option<Box<LongRead>>,
+    turn: Turn,
     /// The memory of a response that is being sent in pieces, and when to measure it again.
     listing_bytes: usize,
     look_at: Instant,
@@ -156,6 +162,8 @@ impl Connection {
             effects: Vec::new(),
             inbox: MessageQueue::default(),
             found: None,
+            long_read: None,
+            turn: Turn::default(),
             listing_bytes: 0,
             look_at: now,
             has_reported: false,
@@ -258,26 +266,17 @@ impl Connection {
             if self.handle.is_evicted() {
                 break;
             }
-            self.take_messages();
-            loop {
-                self.process();
-                if self.out.is_empty() || self.closing.is_some() {
-                    break;
+            match self.work(stream).await {
+                Ok(()) => {}
+                Err(WriteError::Io(e)) => {
+                    debug!("client {remote}: {e}");
+                    self.count_drop();
+                    return Served::Ended;
                 }
-                let is_full = self.out.len() >= WRITE_SIZE || !self.steps.is_empty() || !self.inbox.is_empty();
-                match self.write(stream).await {
-                    Ok(came) if came || is_full => {}
-                    Ok(_) => break,
-                    Err(WriteError::Io(e)) => {
-                        debug!("client {remote}: {e}");
-                        self.count_drop();
-                        return Served::Ended;
-                    }
-                    Err(WriteError::Evicted) => return Served::Ended,
-                    Err(e @ WriteError::SlowReader) => {
-                        warn!("client {remote}: closing connection, {e}");
-                        return Served::Ended;
-                    }
+                Err(WriteError::Evicted) => return Served::Ended,
+                Err(e @ WriteError::SlowReader) => {
+                    warn!("client {remote}: closing connection, {e}");
+                    return Served::Ended;
                 }
             }
             if let Some(why) = &self.closing {
@@ -294,6 +293,31 @@ impl Connection {
         Served::Ended
     }
 
+    /// Does all that can be done without more input.
+    async fn work(&mut self, stream: &mut impl Stream) -> Result<(), WriteError> {
+        self.turn.resume();
+        self.take_messages();
+        loop {
+            self.process();
+            if self.closing.is_some() {
+                return Ok(());
+            }
+
+            let mut has_more = self.out.len() >= WRITE_SIZE || !self.steps.is_empty() || !self.inbox.is_empty();
+            if !self.out.is_empty() {
+                has_more |= self.write(stream).await?;
+            }
+
+            if let Some(read) = self.long_read.take() {
+                self.finish_read(*read).await;
+            } else if self.turn.is_over() {
+                self.turn.pass().await;
+            } else if !has_more {
+                return Ok(());
+            }
+        }
+    }
+
     /// Answers a four-letter word and closes the connection.
     async fn answer_word(&mut self, stream: &mut impl Stream, word: [u8; 4], argument: Option<[u8; 8]>) {
         self.context.metrics.clients.with(|group| {
@@ -308,14 +332,14 @@ impl Connection {
         }
     }
 
-    /// Processes messages and frames until there is enough to write.
+    /// Processes messages and frames until there is enough to write, or the turn is over.
     fn process(&mut self) {
         spare::borrow(&mut self.out);
         self.execute_steps();
         self.waits_for_disk = false;
         let (mut frames, mut preloaded) = (0, 0);
-        while self.closing.is_none()
-            && self.out.len() < WRITE_SIZE
+        while self.may_continue()
+            && self.long_read.is_none()
             && self.steps.is_empty()
             && self.may_read()
             && self.disk_admits_next()
@@ -342,6 +366,11 @@ impl Connection {
         }
         self.count();
         self.metrics.flush(&self.handle, &self.context.metrics);
+    }
+
+    /// Whether there is room and time for more responses.
+    fn may_continue(&mut self) -> bool {
+        self.closing.is_none() && self.out.len() < WRITE_SIZE && self.turn.has_time()
     }
 
     /// Loads the znodes of the getData requests that come next, and returns their number.
@@ -511,7 +540,7 @@ impl Connection {
     /// Executes the link's effects and passes it the server's messages, one at a time: a message may unblock a read, which
     /// has to be answered before the next message. Stops when there is enough to write; the rest follows after the write.
     fn execute_steps(&mut self) {
-        while self.closing.is_none() && self.out.len() < WRITE_SIZE {
+        while self.may_continue() {
             match self.steps.take() {
                 Some(ConnectionStep::Link(effect)) => self.carry_out(effect),
                 Some(ConnectionStep::List(mut listing)) => {

@@ -1,54 +1,70 @@
 //! Answers reads from the shared tree, after the events of all changes that they show.
 
 use super::Connection;
+use super::long_read::{LongRead, Work};
 use super::steps::ConnectionStep;
+use std::ops::ControlFlow;
 use zebu_protocol::client_conn::ClientConnEffect;
 use zebu_protocol::error::ZkError;
 use zebu_protocol::id::Zxid;
 use zebu_protocol::processor::read::{Found, Requester};
-use zebu_protocol::wire::client::{Listing, Request, Response, WatcherEvent, put_reply, reply_frame};
+use zebu_protocol::wire::client::{Listing, Outcome, Request, Response, put_reply, reply_frame};
 
 /// A read that is executed, and waits for earlier messages to be sent.
 pub(super) struct FoundRead {
     xid: i32,
     request: Request,
     zxid: Zxid,
-    events: Vec<WatcherEvent>,
     found: Found,
     /// Its approximate memory.
     pub size: usize,
 }
 
-impl Connection {
-    pub(super) fn read(&mut self, xid: i32, request: Request) {
-        let Some(session) = self.link.session() else { return };
-        let requester = Requester { conn: self.id(), session, auth: self.link.auth() };
-        self.metrics.reads();
-        let (zxid, events, found) = self.context.tree.find(requester, &request, &self.handle, &mut self.inbox);
-        if self.inbox.is_empty() {
-            return self.answer(xid, &request, zxid, events, found);
-        }
-
-        // The order is that of `ClientConn::catch_up`, which would turn a whole burst into effects at once.
-        let result = match &found {
+impl FoundRead {
+    pub fn new(xid: i32, request: Request, zxid: Zxid, found: Found) -> FoundRead {
+        let size = match &found {
             Found::Outcome(outcome) => outcome.as_ref().map_or(0, Response::data_len),
             Found::Members(members) => size_of_val(members.as_slice()),
             Found::Paths(paths) => size_of_val(paths.as_slice()),
             Found::Children(..) => 0,
         };
-        let size = result + size_of_val(events.as_slice());
-        self.found = Some(Box::new(FoundRead { xid, request, zxid, events, found, size }));
+        FoundRead { xid, request, zxid, found, size }
+    }
+}
+
+impl Connection {
+    pub(super) fn read(&mut self, xid: i32, mut request: Request) {
+        let Some(session) = self.link.session() else { return };
+        let (requester, tree) = (Requester { conn: self.id(), session, auth: self.link.auth() }, &self.context.tree);
+        self.metrics.reads();
+
+        let (zxid, found) = match Work::of(&mut request, requester, tree) {
+            None => tree.find(requester, &request, &self.handle, &mut self.inbox),
+            Some(mut work) => match work.step(requester, tree, &self.handle, &mut self.inbox) {
+                ControlFlow::Break(finding) => finding,
+                ControlFlow::Continue(()) => {
+                    self.long_read = Some(Box::new(LongRead { xid, request, work }));
+                    return;
+                }
+            },
+        };
+        if self.inbox.is_empty() {
+            return self.answer(xid, &request, zxid, found);
+        }
+
+        // The order is that of `ClientConn::catch_up`, which would turn a whole burst into effects at once.
+        self.found = Some(Box::new(FoundRead::new(xid, request, zxid, found)));
     }
 
     /// Answers a read that has waited, and continues with the messages that came after it.
     pub(super) fn answer_found(&mut self, read: FoundRead) {
-        self.answer(read.xid, &read.request, read.zxid, read.events, read.found);
+        self.answer(read.xid, &read.request, read.zxid, read.found);
         self.take_messages();
     }
 
-    fn answer(&mut self, xid: i32, request: &Request, zxid: Zxid, events: Vec<WatcherEvent>, found: Found) {
+    fn answer(&mut self, xid: i32, request: &Request, zxid: Zxid, found: Found) {
         let mut effects = std::mem::take(&mut self.effects);
-        let begins = self.link.begin_reply(zxid, events, &mut effects);
+        let begins = self.link.begin_reply(zxid, Vec::new(), &mut effects);
         self.steps.extend(effects.drain(..));
         if begins {
             // The path of a missing znode may be made up, so it is not counted.
@@ -72,26 +88,32 @@ impl Connection {
 
     /// Queues the response to a read and returns its size.
     fn reply(&mut self, xid: i32, zxid: Zxid, found: Found) -> usize {
-        let frame = match found {
-            Found::Children(names, stat) => {
-                let listing = Listing::new(names, stat);
-                if let Some(head) = listing.head(xid, zxid) {
-                    let size = listing.size();
-                    self.steps.push(ConnectionStep::Link(ClientConnEffect::Write(head)));
-                    self.steps.push(ConnectionStep::List(listing));
-                    return size;
-                }
-                reply_frame(xid, zxid, &Err(ZkError::MarshallingError))
-            }
-            // Nothing has to be sent before it, so it needs no buffer of its own.
-            Found::Outcome(outcome) if self.steps.is_empty() => {
-                let start = self.out.len();
-                put_reply(&mut self.out, xid, zxid, &outcome);
-                self.metrics.wrote(&self.out[start..]);
-                return self.out.len() - start;
-            }
-            found => reply_frame(xid, zxid, &found.outcome()),
+        let listing = match found {
+            Found::Outcome(outcome) => return self.reply_whole(xid, zxid, &outcome),
+            Found::Children(names, stat) => Listing::new(names, stat),
+            Found::Members(members) => Listing::of_members(members),
+            Found::Paths(paths) => Listing::of_paths(paths),
         };
+        let Some(head) = listing.head(xid, zxid) else {
+            return self.reply_whole(xid, zxid, &Err(ZkError::MarshallingError));
+        };
+
+        let size = listing.size();
+        self.steps.push(ConnectionStep::Link(ClientConnEffect::Write(head)));
+        self.steps.push(ConnectionStep::List(listing));
+        size
+    }
+
+    fn reply_whole(&mut self, xid: i32, zxid: Zxid, outcome: &Outcome) -> usize {
+        // If nothing has to be sent before it, it needs no buffer of its own.
+        if self.steps.is_empty() {
+            let start = self.out.len();
+            put_reply(&mut self.out, xid, zxid, outcome);
+            self.metrics.wrote(&self.out[start..]);
+            return self.out.len() - start;
+        }
+
+        let frame = reply_frame(xid, zxid, outcome);
         let size = frame.len();
         self.steps.push(ConnectionStep::Link(ClientConnEffect::Write(frame)));
         size

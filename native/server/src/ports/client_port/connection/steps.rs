@@ -17,7 +17,7 @@ pub struct Steps {
 pub enum ConnectionStep {
     /// Execute an effect of the link.
     Link(ClientConnEffect),
-    /// Send the rest of a list of children. The step before sends the start of the response.
+    /// Send the rest of a long response. The step before sends the start of the response.
     List(Listing),
 }
 
@@ -79,7 +79,7 @@ impl Steps {
         self.queue.shrink_to_fit();
     }
 
-    /// The list of children that is being sent. There is at most one, since reads are answered one by one.
+    /// The long response that is being sent. There is at most one, since reads are answered one by one.
     pub fn listing(&self) -> Option<&Listing> {
         if let Some(ConnectionStep::List(listing)) = self.queue.front() { Some(listing) } else { None }
     }

@@ -138,7 +138,7 @@ fn requests_are_processed_only_as_fast_as_responses_are_written() {
 fn answer_of(context: &ServerContext) -> zebu_protocol::wire::client::Outcome {
     let handle = context.conns.open(SocketAddr::from(([127, 0, 0, 1], 1)), Transport::Plain);
     let requester = Requester { conn: handle.id, session: SESSION, auth: &[] };
-    context.tree.find(requester, &get(), &handle, &mut MessageQueue::default()).2.outcome()
+    context.tree.find(requester, &get(), &handle, &mut MessageQueue::default()).1.outcome()
 }
 
 /// Applies the transaction that creates this znode.

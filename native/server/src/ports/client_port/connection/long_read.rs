@@ -1,0 +1,107 @@
+//! Reads whose work can be far more than one turn. They release the tree between their steps.
+
+use super::Connection;
+use super::reading::FoundRead;
+use crate::clients::client_conns::ConnHandle;
+use crate::clients::message_queue::MessageQueue;
+use crate::ports::turn::in_turns;
+use crate::store::shared_tree::SharedTree;
+use std::mem::take;
+use std::ops::ControlFlow;
+use std::time::Instant;
+use std::vec::IntoIter;
+use zebu_protocol::id::Zxid;
+use zebu_protocol::processor::count::Count;
+use zebu_protocol::processor::read::{Found, Requester};
+use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::wire::client::{Request, WatchLists};
+
+/// The most watches that one step sets.
+const WATCHES_PER_STEP: usize = 256;
+
+/// A read that has more steps.
+pub(super) struct LongRead {
+    pub xid: i32,
+    pub request: Request,
+    pub work: Work,
+}
+
+/// What is left of a read.
+pub(super) enum Work {
+    /// A getAllChildrenNumber.
+    Count(Count),
+    /// A setWatches. Each watch is either set or fires, as if the client had sent several requests.
+    Watches { relative: Zxid, lists: Box<[IntoIter<String>; 5]> },
+}
+
+impl Work {
+    /// Takes the work out of a request. `None` if the request is short, or fails at once.
+    pub fn of(request: &mut Request, requester: Requester<'_>, tree: &SharedTree) -> Option<Work> {
+        let (relative, lists) = match request {
+            Request::GetAllChildrenNumber { path } => {
+                return tree.read(|state| state.count(requester, path)).ok().map(Work::Count);
+            }
+            Request::SetWatches { relative, data, exist, child } => {
+                (*relative, [take(data), take(exist), take(child), Vec::new(), Vec::new()])
+            }
+            Request::SetWatches2(lists) => {
+                let WatchLists { relative, data, exist, child, persistent, recursive } = take(&mut **lists);
+                (relative, [data, exist, child, persistent, recursive])
+            }
+            _ => return None,
+        };
+        Some(Work::Watches { relative, lists: Box::new(lists.map(Vec::into_iter)) })
+    }
+
+    /// Takes a step. Moves messages from the `outbox` to `messages`, like [`SharedTree::find`].
+    pub fn step(
+        &mut self,
+        requester: Requester<'_>,
+        tree: &SharedTree,
+        outbox: &ConnHandle,
+        messages: &mut MessageQueue,
+    ) -> ControlFlow<(Zxid, Found)> {
+        let finding = match self {
+            Work::Count(count) => tree.read(|state| {
+                let response = count.step(&state.tree)?;
+                outbox.drain_into(messages);
+                Some((state.tree.applied(), Found::Outcome(Ok(response))))
+            }),
+            Work::Watches { relative, lists } => {
+                let finding = tree.find(requester, &next_watches(*relative, lists), outbox, messages);
+                lists.iter().all(|list| list.len() == 0).then_some(finding)
+            }
+        };
+        finding.map_or(ControlFlow::Continue(()), ControlFlow::Break)
+    }
+}
+
+/// A request with the watches of one step.
+fn next_watches(relative: Zxid, lists: &mut [IntoIter<String>; 5]) -> Request {
+    let mut room = WATCHES_PER_STEP;
+    let [data, exist, child, persistent, recursive] = lists.each_mut().map(|list| {
+        let paths: Vec<String> = list.take(room).collect();
+        room -= paths.len();
+        paths
+    });
+    Request::SetWatches2(Box::new(WatchLists { relative, data, exist, child, persistent, recursive }))
+}
+
+impl Connection {
+    /// Takes the remaining steps of a read. Its response follows the messages that have come meanwhile.
+    pub(super) async fn finish_read(&mut self, read: LongRead) {
+        let LongRead { xid, request, mut work } = read;
+        let Some(session) = self.link.session() else { return };
+        let requester = Requester { conn: self.id(), session, auth: self.link.auth() };
+
+        let (zxid, found) = in_turns(|| {
+            // The client's pings are not read meanwhile.
+            self.handle.heard();
+            work.step(requester, &self.context.tree, &self.handle, &mut self.inbox)
+        })
+        .await;
+
+        self.incoming.heard = Instant::now();
+        self.found = Some(Box::new(FoundRead::new(xid, request, zxid, found)));
+    }
+}

@@ -1,0 +1,96 @@
+//! Shares the client threads among the connections. A task keeps its thread until it waits, and meanwhile often no other
+//! thread looks at the sockets. So all work whose amount a client chooses is done in turns.
+
+use std::ops::ControlFlow;
+use std::time::{Duration, Instant};
+use tokio::sync::Mutex;
+use tokio::task::yield_now;
+
+/// How long a task may work before it lets the others run.
+const LENGTH: Duration = Duration::from_millis(2);
+
+/// The clock is read once for this many questions.
+const MEASURE_EVERY: u32 = 16;
+
+/// The time that a connection has worked since it last let the others run. Its socket may always be ready, so waiting
+/// for that doesn't count.
+#[derive(Debug, Default)]
+pub struct Turn {
+    used: Duration,
+    /// The time after this is not in `used` yet.
+    since: Option<Instant>,
+    unmeasured: u32,
+}
+
+impl Turn {
+    /// The work continues.
+    pub fn resume(&mut self) {
+        self.since = Some(Instant::now());
+    }
+
+    /// Whether one more request or step fits in. It is asked for each, so it rarely reads the clock.
+    pub fn has_time(&mut self) -> bool {
+        self.unmeasured += 1;
+        if self.unmeasured >= MEASURE_EVERY { !self.is_over() } else { self.used < LENGTH }
+    }
+
+    /// Whether the time is used up.
+    pub fn is_over(&mut self) -> bool {
+        if let Some(since) = &mut self.since {
+            let now = Instant::now();
+            self.used += now - std::mem::replace(since, now);
+        }
+        self.unmeasured = 0;
+        self.used >= LENGTH
+    }
+
+    /// Lets the other tasks run, and begins the next turn.
+    pub async fn pass(&mut self) {
+        yield_now().await;
+        *self = Turn { used: Duration::ZERO, since: Some(Instant::now()), unmeasured: 0 };
+    }
+}
+
+/// Repeats a short `step` until it has a result. All such jobs wait in one line for their turns, since thousands may begin
+/// at once, and other requests would otherwise wait for a turn of each.
+pub async fn in_turns<T>(mut step: impl FnMut() -> ControlFlow<T>) -> T {
+    static LINE: Mutex<()> = Mutex::const_new(());
+
+    loop {
+        let _first = LINE.lock().await;
+        yield_now().await;
+
+        let begun = Instant::now();
+        while begun.elapsed() < LENGTH {
+            if let ControlFlow::Break(result) = step() {
+                return result;
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+    #[tokio::test]
+    async fn another_task_does_not_wait_for_a_turn_of_each_job() {
+        const JOBS: usize = 20;
+        let steps = Arc::new(AtomicUsize::new(0));
+        for steps in std::iter::repeat_n(steps.clone(), JOBS) {
+            tokio::spawn(in_turns::<()>(move || {
+                steps.fetch_add(1, Relaxed);
+                std::thread::sleep(LENGTH);
+                ControlFlow::Continue(())
+            }));
+        }
+
+        while steps.load(Relaxed) < 2 * JOBS {
+            let before = steps.load(Relaxed);
+            yield_now().await;
+            assert!(steps.load(Relaxed) - before <= 2);
+        }
+    }
+}
