@@ -118,7 +118,8 @@ pub fn watch_summary(context: &ServerContext) -> impl Serialize + use<> {
 /// `watches`.
 pub fn watches(attempt: &Attempt) -> impl Serialize + use<> {
     let mut watches = attempt.context.watches_by_session();
-    watches.values_mut().for_each(|paths| paths.retain(|path| attempt.may_name(path)));
+    let is_shown = attempt.watch_filter();
+    watches.values_mut().for_each(|paths| paths.retain(|path| is_shown(path)));
     watches.retain(|_, paths| !paths.is_empty());
 
     let all = watches.into_iter().map(|(session, paths)| (session.0.to_string(), paths));
@@ -128,7 +129,8 @@ pub fn watches(attempt: &Attempt) -> impl Serialize + use<> {
 /// `watches_by_path`.
 pub fn watches_by_path(attempt: &Attempt) -> impl Serialize + use<> {
     let mut watches = attempt.context.watches_by_path();
-    watches.retain(|(path, _)| attempt.may_name(path));
+    let is_shown = attempt.watch_filter();
+    watches.retain(|(path, _)| is_shown(path));
 
     let all = watches.chunk_by(|one, next| one.0 == next.0).map(|of_path| {
         let ids: Vec<i64> = of_path.iter().map(|(_, session)| session.0).collect();

@@ -1,6 +1,7 @@
 //! The commands for the lab's Live view, besides `events`. They have its access rules, and heed the ACL of each znode.
 
 use super::login::Caller;
+use super::past::VisibleNames;
 use super::policy::{Action, Attempt};
 use super::response::{failure, success};
 use crate::context::ServerContext;
@@ -10,12 +11,14 @@ use crate::monitoring::introspection::znodes::Extent;
 use crate::support::clock::wall_millis;
 use axum::body::Body;
 use axum::http::{Response, StatusCode};
+use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Instant;
-use zebu_live::applications::{Activity, Clients};
+use zebu_live::applications::{Activity, Busy, Clients};
 use zebu_live::incidents::{Journal, Journals};
+use zebu_live::znodes::child;
 use zebu_protocol::id::SessionId;
 use zebu_protocol::server::ReadStore as _;
 use zebu_protocol::tree::path;
@@ -161,13 +164,32 @@ fn activity(attempt: &Attempt) -> Activity {
         activity.clients.clear();
         activity.paths.clear();
     }
-    activity.paths.retain(|busy| attempt.may_name(&busy.of));
+    activity.paths = with_visible_names(activity.paths, &attempt.names());
 
     let sessions: Vec<SessionId> = activity.clients.iter().map(|busy| busy.of.session).collect();
     for (busy, client) in activity.clients.iter_mut().zip(context.clients(&sessions)) {
         busy.of = client;
     }
     activity
+}
+
+/// Counts the paths that the caller can't list together, as `/parent/*`. The operator still sees where the load is.
+fn with_visible_names(paths: Vec<Busy<String>>, names: &VisibleNames<'_>) -> Vec<Busy<String>> {
+    let mut merged: Vec<Busy<String>> = Vec::new();
+    for mut busy in paths {
+        let visible = names.start_of(&busy.of);
+        if visible != busy.of {
+            busy.of = child(visible, "*");
+        }
+
+        match merged.iter_mut().find(|other| other.of == busy.of) {
+            Some(other) => (other.reads, other.writes) = (other.reads + busy.reads, other.writes + busy.writes),
+            None => merged.push(busy),
+        }
+    }
+
+    merged.sort_by_key(|busy| Reverse(busy.reads + busy.writes));
+    merged
 }
 
 fn journal(context: &ServerContext, load_since_ms: i64) -> Journal {

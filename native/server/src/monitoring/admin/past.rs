@@ -1,4 +1,4 @@
-//! Decides what a caller may learn about znodes that are gone, or that had another ACL.
+//! Decides what a caller may learn about znodes that it hasn't named, that are gone, or that had another ACL.
 //!
 //! The log, the counts of requests and the watches all outlive a znode, but don't have its ACL.
 
@@ -40,14 +40,47 @@ impl Attempt {
         Shown { own_after, children_after: if self.is_bound_by_every_acl() { all_after } else { own_after } }
     }
 
-    /// Whether an answer may have a path that a client has named. The caller must have passed the check of every ACL.
-    pub fn may_name(&self, path: &str) -> bool {
-        !self.is_bound_by_every_acl() || self.context.tree.read(|state| is_listable(&state.tree, path))
+    /// Which names the caller may see now. This may take long.
+    pub fn names(&self) -> VisibleNames<'_> {
+        let unknown_upto = self.context.tree.read(|state| state.tree.last_former_denial(|_| true));
+        VisibleNames { attempt: self, shows_missing: self.hidden_upto() <= unknown_upto }
+    }
+
+    /// Decides whether one of Apache's lists may have a path that a client watches.
+    pub fn watch_filter(&self) -> impl Fn(&str) -> bool {
+        let names = self.is_bound_by_every_acl().then(|| self.names());
+        move |path| names.as_ref().is_none_or(|names| names.start_of(path) == path)
     }
 }
 
-/// Whether whoever may read all znodes sees this name, or would have seen it while it existed.
-fn is_listable(tree: &Tree, path: &str) -> bool {
-    let parent = path::split(path).and_then(|(parent, _)| tree.get(parent));
-    tree.exists(path) || parent.is_some_and(|parent| parent.stored_stat().aversion == 0)
+/// The names that a caller could find by listing children, from the root down.
+pub struct VisibleNames<'a> {
+    attempt: &'a Attempt,
+    /// No ACL is known to have denied the caller. Otherwise the parent of a missing znode may have replaced a protected one.
+    shows_missing: bool,
+}
+
+impl VisibleNames<'_> {
+    /// The longest start of `path` that has only such names.
+    pub fn start_of<'p>(&self, path: &'p str) -> &'p str {
+        if self.attempt.reads_everything() {
+            return path;
+        }
+
+        let ends = path.match_indices('/').skip(1).map(|(at, _)| at).chain([path.len()]);
+        let mut found = path::ROOT;
+        for child in ends.map(|end| &path[..end]) {
+            if !self.attempt.context.tree.read(|state| self.lists(&state.tree, found, child)) {
+                break;
+            }
+            found = child;
+        }
+        found
+    }
+
+    /// Whether the caller sees a child in the list of its parent, or would have seen it while it existed.
+    fn lists(&self, tree: &Tree, parent: &str, child: &str) -> bool {
+        let parent = tree.get(parent).filter(|node| tree.permits(node, perms::READ, &self.attempt.caller.ids));
+        parent.is_some_and(|parent| tree.exists(child) || (self.shows_missing && parent.stored_stat().aversion == 0))
+    }
 }
