@@ -27,7 +27,7 @@ pub struct Admin {
     pub restore: RestorePolicy,
     /// `admin.rateLimiterIntervalInMS`: the minimum time between two restores.
     pub restore_interval: Duration,
-    /// `admin.checkEveryAcl`; `None` if the operator hasn't decided, which works like `false`.
+    /// `admin.checkEveryAcl`; `None` if the operator hasn't decided. Apache's commands then work as with `false`.
     pub check_every_acl: Option<bool>,
     /// `admin.allowedHosts`: more names for the headers `Host` and `Origin`, or `*`.
     pub allowed_hosts: Vec<String>,

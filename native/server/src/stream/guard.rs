@@ -19,18 +19,30 @@ const STEP: usize = 4096;
 /// Whether the reader may read a znode with this ACL.
 pub type AclCheck = Box<dyn Fn(&[Acl]) -> bool + Send>;
 
+/// What happens to a stream at the first ACL that denies its reader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum OnDenial {
+    /// It ends.
+    End,
+    /// It continues without znodes.
+    HideZnodes,
+}
+
 /// Whether a stream may continue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AclVerdict {
     Permitted,
     /// More ACLs have to be checked first.
     Open,
-    Denied,
+    Denied(OnDenial),
 }
 
 /// Follows the ACLs for one reader.
 pub struct Guard {
     may_read: AclCheck,
+    on_denial: OnDenial,
+    /// Up to this transaction, a znode may have had an ACL that denies the reader. `None` before the first step.
+    last_denial: Option<Zxid>,
     /// The epoch in which the server serves, and the last commit when its tree was checked.
     checked: Option<(Epoch, Zxid)>,
     /// The ACLs of the tree that are still to be checked, from this key on.
@@ -41,18 +53,29 @@ pub struct Guard {
 }
 
 impl Guard {
-    pub fn new(may_read: AclCheck) -> Guard {
-        Guard { may_read, checked: None, unchecked: VecDeque::new(), seen: None, is_denied: false }
+    pub fn new(may_read: AclCheck, on_denial: OnDenial) -> Guard {
+        Guard {
+            may_read,
+            on_denial,
+            last_denial: None,
+            checked: None,
+            unchecked: VecDeque::new(),
+            seen: None,
+            is_denied: false,
+        }
     }
 
     /// To be called after each step of the server.
     pub fn stepped<R: ReadStore>(&mut self, server: &Server<R>, effects: &[Effect]) {
         let epoch = server.service().serving().map(|serving| serving.epoch);
-        if epoch != self.checked.map(|(epoch, _)| epoch) {
+        let replaces_tree = |effect: &Effect| matches!(effect, Effect::Store { record: Record::Install { .. }, .. });
+        let is_new_tree = self.last_denial.is_none() || effects.iter().any(replaces_tree);
+        if is_new_tree || epoch != self.checked.map(|(epoch, _)| epoch) {
             let history = &server.peer().state().history;
             let mut pending = history.entries().rev().take_while(|entry| entry.zxid > history.committed());
             self.is_denied |= !pending.all(|entry| self.permits_txn(&entry.txn));
             self.look_at_tree(server);
+            self.last_denial = Some(server.store().read(|state| state.tree.last_former_denial(&self.may_read)));
             self.checked = epoch.map(|epoch| (epoch, history.committed()));
         }
 
@@ -65,7 +88,12 @@ impl Guard {
 
     /// The last transaction that the reader must not see.
     pub fn hidden_upto(&self) -> Zxid {
-        self.checked.map_or(Zxid(i64::MAX), |(_, zxid)| zxid)
+        let known = match self.on_denial {
+            OnDenial::End => self.checked.map(|(_, zxid)| zxid),
+            // Most ensembles have no protected znodes, and their readers should see the whole log.
+            OnDenial::HideZnodes => self.last_denial,
+        };
+        known.unwrap_or(Zxid(i64::MAX))
     }
 
     /// Checks the next ACLs of the tree. While the server doesn't serve, a snapshot can replace its tree.
@@ -77,7 +105,7 @@ impl Guard {
         self.check_next();
 
         match (self.is_denied, self.is_checking()) {
-            (true, _) => AclVerdict::Denied,
+            (true, _) => AclVerdict::Denied(self.on_denial),
             (false, true) => AclVerdict::Open,
             (false, false) => AclVerdict::Permitted,
         }
@@ -153,13 +181,14 @@ mod tests {
     fn nothing_is_permitted_until_all_acls_are_checked_in_steps() {
         for count in [2 * STEP, 20 * STEP] {
             let server = server_with(count);
-            for (denied, expected) in [(count - 1, AclVerdict::Denied), (count, AclVerdict::Permitted)] {
+            for (denied, expected) in [(count - 1, AclVerdict::Denied(OnDenial::End)), (count, AclVerdict::Permitted)] {
                 let (calls, denied) = (Arc::new(AtomicUsize::new(0)), denied.to_string());
                 let counter = calls.clone();
-                let mut guard = Guard::new(Box::new(move |acl| {
+                let may_read: AclCheck = Box::new(move |acl| {
                     counter.fetch_add(1, Relaxed);
                     acl[0].id.id != denied
-                }));
+                });
+                let mut guard = Guard::new(may_read, OnDenial::End);
 
                 let verdicts = std::iter::repeat_with(|| guard.judge(&server));
                 let mut verdicts = verdicts.inspect(|_| assert!(calls.swap(0, Relaxed) <= STEP));

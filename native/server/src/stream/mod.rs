@@ -10,7 +10,7 @@ mod state_schedule;
 mod traffic;
 
 pub use filter::Filter;
-pub use guard::AclCheck;
+pub use guard::{Guard, OnDenial};
 pub use incidents::IncidentLog;
 pub use observer::Observer;
 pub use peer_conns::PeerConns;

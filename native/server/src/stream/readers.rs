@@ -2,7 +2,7 @@
 //! gap.
 
 use super::filter::Filter;
-use super::guard::{AclCheck, AclVerdict, Guard};
+use super::guard::{AclVerdict, Guard, OnDenial};
 use super::observer::Observer;
 use bytes::Bytes;
 use futures_core::Stream;
@@ -52,6 +52,7 @@ struct Reader {
     /// `None` during a gap.
     observer: Option<Observer>,
     unsent: Vec<u8>,
+    has_sent: bool,
     queue: UnboundedSender<Bytes>,
     queued: Arc<AtomicUsize>,
 }
@@ -81,11 +82,11 @@ pub struct Subscriptions(mpsc::Sender<NewReader>);
 
 impl Subscriptions {
     /// Adds a reader as soon as the owner thread wakes up. `is_authorized` is called again whenever the root's ACL
-    /// changes; the stream ends when it returns false. It also ends at the first ACL that fails `every_acl`.
+    /// changes; the stream ends when it returns false. The `guard` checks the other ACLs.
     pub fn add(
         &self,
         filter: Filter,
-        every_acl: Option<AclCheck>,
+        guard: Option<Guard>,
         is_authorized: Box<dyn Fn() -> bool + Send>,
     ) -> impl Future<Output = Result<Subscription, Refused>> + use<> {
         let ((sender, queue), queued) = (unbounded_channel(), Arc::<AtomicUsize>::default());
@@ -94,9 +95,10 @@ impl Subscriptions {
             postponed: None,
             is_authorized,
             root_acl: None,
-            guard: every_acl.map(Guard::new),
+            guard,
             observer: None,
             unsent: zebu_stream::begin(),
+            has_sent: false,
             queue: sender,
             queued: queued.clone(),
         };
@@ -221,6 +223,25 @@ impl Reader {
         }
     }
 
+    /// Drops what is not sent yet, since it may show a protected znode, and begins again without znodes.
+    fn hide_znodes<R: ReadStore>(&mut self, server: &Server<R>, now: Instant) {
+        (self.guard, self.postponed) = (None, None);
+        self.filter = self.filter.without_znodes();
+
+        if self.has_sent {
+            self.unsent.clear();
+            self.begin_gap(server, now);
+        } else {
+            (self.unsent, self.observer) = (zebu_stream::begin(), None);
+        }
+    }
+
+    fn begin_gap<R: ReadStore>(&mut self, server: &Server<R>, now: Instant) {
+        self.observer = None;
+        ServerStep { at: now, server: server.peer().state().config.id, items: vec![Item::Gap] }
+            .encode(&mut self.unsent);
+    }
+
     /// Returns whether the stream continues.
     fn flush<R: ReadStore>(&mut self, server: &Server<R>, now: Instant) -> bool {
         if let Some(filter) = self.postponed.take_if(|_| server.service().serving().is_some()) {
@@ -230,18 +251,16 @@ impl Reader {
             }
             self.filter = filter;
         }
-        let verdict = self.guard.as_mut().map_or(AclVerdict::Permitted, |guard| guard.judge(server));
-        if verdict != AclVerdict::Permitted {
-            return verdict == AclVerdict::Open;
+        match self.guard.as_mut().map_or(AclVerdict::Permitted, |guard| guard.judge(server)) {
+            AclVerdict::Permitted => {}
+            AclVerdict::Open => return true,
+            AclVerdict::Denied(OnDenial::End) => return false,
+            AclVerdict::Denied(OnDenial::HideZnodes) => self.hide_znodes(server, now),
         }
 
         let queued = self.queued.load(Relaxed);
         match &mut self.observer {
-            Some(_) if queued > MAX_QUEUED => {
-                self.observer = None;
-                ServerStep { at: now, server: server.peer().state().config.id, items: vec![Item::Gap] }
-                    .encode(&mut self.unsent);
-            }
+            Some(_) if queued > MAX_QUEUED => self.begin_gap(server, now),
             Some(observer) => observer.report(server, now, &mut self.unsent),
             None if queued == 0 => {
                 self.observer = Some(Observer::begin(self.filter.clone(), server, now, None, &mut self.unsent));
@@ -255,7 +274,7 @@ impl Reader {
         if (acl.is_none() || acl != self.root_acl) && !(self.is_authorized)() {
             return false;
         }
-        self.root_acl = acl;
+        (self.root_acl, self.has_sent) = (acl, true);
         self.queued.fetch_add(self.unsent.len(), Relaxed);
         self.queue.send(std::mem::take(&mut self.unsent).into()).is_ok()
     }

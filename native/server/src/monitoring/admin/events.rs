@@ -57,7 +57,8 @@ impl Events {
             ));
         }
         let filter = Filter::from_query(query).map_err(|why| (StatusCode::BAD_REQUEST, why))?;
-        let added = self.subscriptions.add(filter, attempt.acl_check(), Box::new(move || attempt.check_root().is_ok()));
+        let added =
+            self.subscriptions.add(filter, attempt.stream_guard(), Box::new(move || attempt.check_root().is_ok()));
         // Wakes the owner thread.
         self.context.owner.push(Input::Tick);
         added.await.map_err(|refused| match refused {

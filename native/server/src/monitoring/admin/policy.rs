@@ -6,7 +6,7 @@ use crate::audit::AuditResult;
 use crate::config_file::{ClientAuth, RestorePolicy};
 use crate::context::ServerContext;
 use crate::monitoring::introspection::background::ACLS;
-use crate::stream::AclCheck;
+use crate::stream::{Guard, OnDenial};
 use axum::body::Body;
 use axum::http::{Response, StatusCode};
 use std::sync::Arc;
@@ -129,10 +129,16 @@ impl Attempt {
         ACLS.run(&self.context, move |_| attempt.check_every_acl(&acls)).await
     }
 
-    /// The check for ACLs that are not in the tree yet; `None` if only the root's ACL counts.
-    pub fn acl_check(&self) -> Option<AclCheck> {
-        let attempt = self.is_bound_by_every_acl().then(|| self.clone())?;
-        Some(Box::new(move |acl| attempt.may(perms::READ, acl)))
+    /// How an event stream follows the ACLs; `None` if only the root's ACL counts.
+    pub fn stream_guard(&self) -> Option<Guard> {
+        let on_denial = match self.context.cfg.admin.as_ref()?.check_every_acl {
+            _ if self.reads_everything() => return None,
+            Some(false) => return None,
+            Some(true) => OnDenial::End,
+            None => OnDenial::HideZnodes,
+        };
+        let attempt = self.clone();
+        Some(Guard::new(Box::new(move |acl| attempt.may(perms::READ, acl)), on_denial))
     }
 
     /// Writes the result to the audit log, if the command reads or replaces data.
