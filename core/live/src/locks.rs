@@ -7,9 +7,11 @@ use zebu_protocol::collections::order;
 use zebu_protocol::id::SessionId;
 use zebu_protocol::tree::{Tree, path};
 
-/// The most locks that are listed, and the most contenders of each.
-const MAX_LOCKS: usize = 30;
-const MAX_CONTENDERS: usize = 8;
+/// The most locks that are listed.
+pub const MAX_LOCKS: usize = 30;
+
+/// The most contenders that are listed of each.
+pub const MAX_CONTENDERS: usize = 8;
 
 /// The locks of an ensemble.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -173,10 +175,15 @@ pub fn name_in(data: &[u8]) -> Option<String> {
     (!matches!(name, "" | "…") && !name.contains(char::is_control)).then(|| name.into())
 }
 
+/// Puts the locks with the longest queues first.
+pub fn rank(locks: &mut [Lock]) {
+    order::sort_by(locks, |one, other| (other.waiting, &one.path).cmp(&(one.waiting, &other.path)));
+}
+
 /// The locks that are worth listing.
 pub fn listed(mut locks: Vec<Lock>) -> Locks {
     let count = locks.len();
-    order::sort_by(&mut locks, |one, other| (other.waiting, &one.path).cmp(&(one.waiting, &other.path)));
+    rank(&mut locks);
 
     locks.truncate(MAX_LOCKS);
     locks.iter_mut().for_each(|lock| lock.contenders.truncate(MAX_CONTENDERS));

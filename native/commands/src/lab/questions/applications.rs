@@ -1,6 +1,6 @@
 //! Finds the locks of an ensemble, and its busiest clients and paths.
 
-use super::{Questions, together};
+use super::{Questions, listable, together};
 use crate::lab::servers::Remote;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap, VecDeque};
@@ -82,7 +82,8 @@ impl Questions {
         }
         let ephemerals = ephemerals?;
         let shown = ephemerals.iter().map(|(owner, path)| (*owner, path.as_str())).filter(|(_, path)| self.shows(path));
-        let mut locks = locks::listed(locks::find(shown));
+        let mut locks =
+            listable::locks(&self.reader(None)?, &self.servers.access.filter.path, locks::find(shown)).await?;
 
         let mut contenders: Vec<&mut Contender> =
             locks.locks.iter_mut().flat_map(|lock| &mut lock.contenders).collect();

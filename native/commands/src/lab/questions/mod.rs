@@ -5,6 +5,7 @@ mod clients;
 mod details;
 mod excerpt;
 mod health;
+mod listable;
 mod reader;
 mod reports;
 

@@ -88,6 +88,15 @@ impl Reader {
         Ok(znode)
     }
 
+    /// Whether a znode exists and the user may read it.
+    pub async fn may_read(self, path: String) -> Known<bool> {
+        match &self.session {
+            // Up to 3.8, Apache's server answers `exists` without a permission.
+            Some(session) => Ok(request(session, Request::GetData { path, watch: false }).await?.is_ok()),
+            None => Ok(self.listing(&path, 0, 0, 0).await?.znode.is_some_and(|znode| znode.data.is_some())),
+        }
+    }
+
     /// The paths below `top` that have `text`.
     pub async fn search(&self, top: &str, text: &str) -> Known<Found> {
         let Some(session) = &self.session else {
