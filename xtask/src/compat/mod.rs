@@ -17,6 +17,7 @@ mod predictions;
 mod procedures;
 mod report;
 mod shells;
+mod stalls;
 mod stories;
 mod tls;
 
@@ -65,6 +66,7 @@ pub const TASKS: &[Task] = &[
     Task { name: "arm", about: "the program for Linux on ARM, under qemu", run: platforms::arm },
     Task { name: "musl", about: "the static program for Linux", run: platforms::musl },
     Task { name: "power", about: "100 power failures, with one server and with three servers", run: power::run },
+    Task { name: "stalls", about: "waits of other clients during each request, on a large server", run: stalls::run },
     Task { name: "procedures", about: "changes of the members in many orders, under writes", run: procedures::run },
     Task { name: "predictions", about: "outages that `zebu explore` predicts, on real servers", run: predictions::run },
     Task {
