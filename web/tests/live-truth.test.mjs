@@ -14,7 +14,9 @@ const THREE = { 11: 'zebu', 22: 'zebu', 33: 'zebu' };
 const states = (servers) => servers.map((server) => server.state);
 
 test('Live agrees with srvr, mntr, wchp and a client, and a later lab or a saved file still has the election', async (context) => {
-  const result = await compare(on, context, { ...THREE, 44: 'zebu' }, (real) => real.admin(11));
+  // A saved file takes its locks from the streams. By default they have no znodes here, since one is protected.
+  const settings = () => ['admin.checkEveryAcl=false'];
+  const result = await compare(on, context, { ...THREE, 44: 'zebu' }, (real) => real.admin(11), settings);
   const lab = await compareLater(on, context, result.real.admin(result.second), result);
   await lab.until('the dead server was never read', (servers) => servers.find((server) => server.id === result.first).state === 'unknown');
 

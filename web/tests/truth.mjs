@@ -118,8 +118,8 @@ async function compareElection(lab, killed, leader) {
 }
 
 // `kinds` has the kind of each server. `given` chooses the one address that the lab gets.
-export async function compare(on, context, kinds, given) {
-  const real = await ensemble(context, kinds);
+export async function compare(on, context, kinds, given, settings) {
+  const real = await ensemble(context, kinds, settings);
   const app = await application(context, real.clients, ZNODES);
   const [hasZebu, hasOnlyZebu] = ['some', 'every'].map((how) => Object.values(kinds)[how]((kind) => kind === 'zebu'));
   const lab = await fresh(on, { address: (await zebuLab(context, '-s', given(real))).address });
