@@ -23,7 +23,7 @@ def value_of(text: str) -> str:
         return text.strip('"')
 
     module, name = text.split("::")[-2:]
-    files = [f"{folder}/{module}.rs" for folder in (ADMIN, "core/live/src")]
+    files = [f"{folder}/{module}.rs" for folder in (ADMIN, f"{ADMIN}/..", "core/live/src")]
     [file] = [file for file in files if (ROOT / file).exists()]
     return found(file, rf'const {name}: &str = "(.*)";')[0]
 
@@ -41,7 +41,7 @@ def words() -> list[str]:
 def commands() -> list[str]:
     of_apache = found(f"{ADMIN}/commands.rs", r'Command::\w+ => &\["(\w+)"')
     for_live = found(f"{ADMIN}/live.rs", r'\("(\w+)", Command::\w+\)')
-    others = found(f"{ADMIN}/mod.rs", r'\bname == ("\w+"|[\w:]+)')
+    others = found(f"{ADMIN}/mod.rs", r'\b(?:name|command) == (?:Some\()?("\w+"|[\w:]+)')
     return of_apache + for_live + [value_of(name) for name in others]
 
 
