@@ -1,13 +1,16 @@
-"""The dashboard and the alert rules use only metrics that the servers have."""
+"""The dashboard and the alert rules use only metrics that the servers have, and `mntr` begins as Apache's does."""
 
 import json
+import os
 import pathlib
 import re
+from unittest import mock
 
 # First, because it adds the folder of `test_operator` to the path.
 from mixed import MixedTest
 
 # isort: split
+from ensemble import wait_for
 from test_operator import OPERATED, monitor, scrape
 
 FOLDER = pathlib.Path(__file__).resolve().parents[3] / "packaging/monitoring"
@@ -36,3 +39,35 @@ class Names(MixedTest):
         only_zebu = {"znode_counters_high", "znode_counter_max", "last_snapshot_age_seconds", "snapshot_pending"}
         only_zebu |= {"disk_free_bytes", "disk_total_bytes", *ONLY_WITH_TLS}
         self.assertEqual(used - names, only_zebu)
+
+
+def beginning(server):
+    """The names in `mntr` up to the last gauge that Apache's server has in every role."""
+    names = list(server.monitored())
+    return names[: names.index("zk_non_mtls_local_conn_count") + 1]
+
+
+class Order(MixedTest):
+    def beginnings(self, kind):
+        ensemble = self.of(kind, kind, kind, observers=1, **{"readonlymode.enabled": "true"})
+        found = {server.mode(): beginning(server) for server in ensemble.servers.values()}
+
+        ensemble[2].kill()
+        ensemble[3].kill()
+        wait_for("read-only mode", lambda: ensemble[1].mode() == "read-only")
+        # Java's hash table swaps two names in this mode.
+        found["read-only"] = sorted(beginning(ensemble[1]))
+
+        alone = self.of(kind)[1]
+        return found | {alone.mode(): beginning(alone)}
+
+    def test_mntr_begins_alike_in_every_role(self):
+        with mock.patch.dict(os.environ, JAVA_TOOL_OPTIONS="-Dreadonlymode.enabled=true"):
+            apache = self.beginnings("apache")
+        self.assertEqual(set(apache), {"leader", "follower", "observer", "read-only", "standalone"})
+
+        zebu = self.beginnings("zebu")
+        if os.environ.get("APACHE_VERSION", "3.8").startswith("3.8"):
+            self.assertEqual(zebu, apache)
+        for role, names in zebu.items():
+            self.assertLessEqual(set(names), set(apache[role]), role)

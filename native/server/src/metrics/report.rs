@@ -87,6 +87,45 @@ pub enum Value {
     KeyedCounter(String, Number),
 }
 
+/// The gauges with which Apache's `mntr` begins, in its order. Many collectors read only the first 2 or 4 KiB.
+const FIRST: [&str; 35] = [
+    "observer_master_id",
+    "ephemerals_count",
+    "num_alive_connections",
+    "avg_latency",
+    "min_proposal_size",
+    "outstanding_requests",
+    "znode_count",
+    "global_sessions",
+    "non_mtls_remote_conn_count",
+    "last_client_response_size",
+    "packets_sent",
+    "packets_received",
+    "max_proposal_size",
+    "max_client_response_size",
+    "synced_followers",
+    "connection_drop_probability",
+    "watch_count",
+    "synced_non_voting_followers",
+    "synced_observers",
+    "auth_failed_count",
+    "min_latency",
+    "max_file_descriptor_count",
+    "approximate_data_size",
+    "open_file_descriptor_count",
+    "last_proposal_size",
+    "pending_syncs",
+    "leader_uptime",
+    "local_sessions",
+    "uptime",
+    "max_latency",
+    "outstanding_tls_handshake",
+    "learners",
+    "min_client_response_size",
+    "non_mtls_local_conn_count",
+    "quorum_size",
+];
+
 /// One value with its name and its explanation.
 #[derive(Clone, Debug)]
 pub struct Metric {
@@ -96,6 +135,19 @@ pub struct Metric {
     pub value: Value,
     /// What it measures and in which unit, as a sentence. It is the only documentation of the metric.
     pub help: Cow<'static, str>,
+}
+
+impl Metric {
+    /// Its place in `mntr`. Clients decide how many keys there are, so those come last.
+    fn rank(&self) -> usize {
+        match self.value {
+            Value::Gauge(_) => FIRST.iter().position(|name| *name == self.name).unwrap_or(FIRST.len() + 1),
+            Value::Counter(_) => FIRST.len(),
+            Value::Summary(_) => FIRST.len() + 2,
+            Value::KeyedGauge(..) | Value::KeyedCounter(..) => FIRST.len() + 3,
+            Value::Keyed(..) => FIRST.len() + 4,
+        }
+    }
 }
 
 /// Metrics in no particular order.
@@ -151,10 +203,14 @@ impl Report {
         self.metrics.iter()
     }
 
-    /// The numbers that `mntr` and `monitor` show. A distribution becomes several numbers, as in Apache's server.
+    /// The numbers that `mntr` and `monitor` show, in their order. A distribution becomes several numbers, as in Apache's
+    /// server.
     pub fn numbers(&self) -> Vec<(String, Number)> {
+        let mut metrics = Vec::from_iter(&self.metrics);
+        metrics.sort_by_cached_key(|metric| metric.rank());
+
         let mut out = Vec::with_capacity(self.metrics.len() * 3);
-        for Metric { name, value, .. } in &self.metrics {
+        for Metric { name, value, .. } in metrics {
             match value {
                 Value::Gauge(number) | Value::Counter(number) => out.push((name.to_string(), *number)),
                 Value::Summary(summary) => expand(name, summary, &mut out),
@@ -202,6 +258,22 @@ mod tests {
     }
 
     #[test]
+    fn apaches_gauges_come_first_then_counters_and_then_all_others() {
+        let mut report = Report::default();
+        report.keyed_gauge("disk_free_bytes", "datadir", 1_u64, "");
+        report.gauge("unsynced_bytes", 1_u64, "");
+        report.counter("proposal_count", 1, "");
+        report.gauge("watch_count", 1_u64, "");
+        report.gauge("ephemerals_count", 1_u64, "");
+
+        let names: Vec<_> = report.numbers().into_iter().map(|(name, _)| name).collect();
+        assert_eq!(
+            names.join(" "),
+            "ephemerals_count watch_count proposal_count unsynced_bytes datadir_disk_free_bytes"
+        );
+    }
+
+    #[test]
     fn a_summary_becomes_several_numbers() {
         let mut basic = Summary::time();
         let mut advanced = Summary::time_in_detail();
@@ -221,9 +293,9 @@ mod tests {
         let shown: Vec<_> = report.numbers().into_iter().map(|(name, n)| format!("{name}={n}")).collect();
         let expected = "watch_count=3 proposal_count=9 avg_fsynctime=1.75 min_fsynctime=1 max_fsynctime=2 cnt_fsynctime=2 \
              sum_fsynctime=3 avg_readlatency=1.75 min_readlatency=1 max_readlatency=2 cnt_readlatency=2 sum_readlatency=3 \
-             p50_readlatency=1 p95_readlatency=2 p99_readlatency=2 p999_readlatency=2 avg_a_read_per_namespace=7.0 \
-             min_a_read_per_namespace=7 max_a_read_per_namespace=7 cnt_a_read_per_namespace=1 \
-             sum_a_read_per_namespace=7 q_quota_count_limit_per_namespace=3";
+             p50_readlatency=1 p95_readlatency=2 p99_readlatency=2 p999_readlatency=2 q_quota_count_limit_per_namespace=3 \
+             avg_a_read_per_namespace=7.0 min_a_read_per_namespace=7 max_a_read_per_namespace=7 \
+             cnt_a_read_per_namespace=1 sum_a_read_per_namespace=7";
         assert_eq!(shown.join(" "), expected);
     }
 }

@@ -14,10 +14,15 @@ pub async fn mntr(context: &Arc<ServerContext>, serving: &Serving) -> String {
     let mut line = |key: &str, value: &dyn std::fmt::Display| push(&mut out, format_args!("zk_{key}\t{value}\n"));
     line("version", &version());
     line("server_state", &context.mode(serving));
-    context.peer_state(serving).into_iter().for_each(|state| line("peer_state", &state));
+
+    // Apache's server has no such line in read-only mode, and begins with the numbers.
+    let peer_state = context.peer_state(serving);
+    let (before, after) = if serving.is_read_only() { (None, peer_state) } else { (peer_state, None) };
+    before.into_iter().for_each(|state| line("peer_state", &state));
     for (name, number) in context.report().await.numbers() {
         line(&printable(&name), &number);
     }
+    after.into_iter().for_each(|state| line("peer_state", &state));
     out
 }
 

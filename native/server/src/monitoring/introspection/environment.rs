@@ -25,7 +25,7 @@ pub fn environment() -> Vec<(&'static str, String)> {
         ("os.name", os.into()),
         ("os.arch", arch.into()),
         ("os.version", usage::kernel_version().unwrap_or_default()),
-        ("user.name", var(user::NAME_VARIABLE)),
+        ("user.name", std::env::var(user::NAME_VARIABLE).ok().or_else(user::name).unwrap_or_default()),
         ("user.home", var(user::HOME_VARIABLE)),
         ("user.dir", std::env::current_dir().map_or(String::new(), |dir| dir.display().to_string())),
     ];
