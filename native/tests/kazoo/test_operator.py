@@ -78,6 +78,7 @@ LEADERS = """
 """.split()
 COUNTERS = """
     commit_count proposal_count snap_count diff_count looking_count connection_rejected connection_drop_count
+    unsuccessful_handshake
     connection_request_count connection_revalidate_count bytes_received_count response_bytes watch_bytes
     stale_sessions_expired sessionless_connections_expired cnxn_closed_without_zk_server_running
     ttl_node_created_count ttl_node_deleted_count digest_mismatches_count unrecoverable_error_count throttled_ops

@@ -15,6 +15,7 @@ from kazoo.security import CREATOR_ALL_ACL, make_acl
 
 from certificates import Authority
 from ensemble import Ensemble, EnsembleTest, free_ports, wait_for
+from raw import is_closed
 from test_cli import cli
 
 SASL_PROVIDER = "org.apache.zookeeper.server.auth.SASLAuthenticationProvider"
@@ -266,10 +267,12 @@ class Tls(Servers):
         wait_for(f"the metrics are {counts}", lambda: counts.items() <= numbers().items())
         seen = numbers()
         self.assertEqual((seen["outstanding_tls_handshake"], seen["tls_handshake_exceeded"]), ("0", "0"))
-        with socket.create_connection(("127.0.0.1", self.port), timeout=20):
+        with socket.create_connection(("127.0.0.1", self.port), timeout=20) as begun:
+            begun.sendall(b"\x16")
             wait_for("a handshake is under way", lambda: numbers()["outstanding_tls_handshake"] == "1")
             with socket.create_connection(("127.0.0.1", self.port), timeout=20) as refused:
-                self.assertEqual(refused.recv(1), b"")
+                refused.sendall(b"\x16")
+                self.assertTrue(is_closed(refused))
             self.assertEqual(numbers()["tls_handshake_exceeded"], "1")
         wait_for("it is over", lambda: numbers()["outstanding_tls_handshake"] == "0")
         for client in (plain, ann, unnamed):

@@ -5,6 +5,7 @@ use super::events::RunBuilder;
 use super::former::FormerConns;
 use super::memory::{Memory, Pressure, SMALL, Share, Usage};
 use super::message_queue::{MessageQueue, Queued};
+use super::refusal_log::{Reason, RefusalLog};
 use foldhash::fast::RandomState;
 use parking_lot::Mutex;
 use std::cmp::Reverse;
@@ -14,7 +15,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
-use tracing::warn;
 use zebu_protocol::effect::{CloseReason, ToClient};
 use zebu_protocol::id::{ClientConnId, SessionId, Zxid};
 
@@ -212,6 +212,8 @@ impl ConnHandle {
 /// All open client connections.
 #[derive(Debug, Default)]
 pub struct ClientConns {
+    /// Says why the server closes connections.
+    pub refusals: RefusalLog,
     open: Mutex<HashMap<ClientConnId, Arc<ConnHandle>, RandomState>>,
     /// The connections that [`ClientConns::wake_queued`] has to wake.
     queued: Mutex<Vec<Arc<ConnHandle>>>,
@@ -327,11 +329,11 @@ impl ClientConns {
             let [bytes, used, limit] = [bytes, self.memory.used(), self.memory.limit()].map(|bytes| bytes >> 10);
             if link.evict() {
                 let why = if unread > stall_timeout { " and the client is not reading its responses" } else { "" };
-                warn!(
-                    "client {}: closing connection, it uses {bytes} KiB of memory{why}; all connections together use \
-                     {used} of {limit} KiB (clientMemoryLimitInKb)",
-                    link.remote
+                let what = format_args!(
+                    "it uses {bytes} KiB of memory{why}; all connections together use {used} of {limit} KiB \
+                     (clientMemoryLimitInKb)"
                 );
+                self.refusals.add(link.remote, Reason::TooMuchMemory, what);
             }
         }
     }

@@ -8,3 +8,4 @@ mod former;
 pub mod limits;
 pub mod memory;
 pub mod message_queue;
+pub mod refusal_log;

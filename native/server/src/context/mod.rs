@@ -9,7 +9,6 @@ use crate::clients::limits::Limits;
 use crate::config_file::ZooCfg;
 use crate::kerberos::Acceptor;
 use crate::metrics::Metrics;
-use crate::net::refusals::Refusals;
 use crate::peers::election::LinkCheck;
 use crate::space::Space;
 use crate::store::backlog::DiskBacklog;
@@ -117,8 +116,6 @@ pub struct ServerContext {
     pub incidents: Mutex<IncidentLog>,
     /// Those of earlier processes.
     pub journal_file: JournalFile,
-    /// Handshakes with a wrong session password.
-    pub(crate) wrong_passwords: Refusals,
 }
 
 impl ServerContext {
@@ -149,7 +146,6 @@ impl ServerContext {
             activity: ActivityCounter::default(),
             incidents: Mutex::new(IncidentLog::new(cfg.id, wall_millis(), true, cfg.storage.fsync_warning)),
             journal_file: JournalFile::open(&cfg.data_dir, cfg.id),
-            wrong_passwords: Refusals::default(),
             members: Mutex::new(Membership { committed: cfg.ensemble.clone(), proposed: cfg.proposed.clone() }),
             cfg,
         }

@@ -54,6 +54,8 @@ counters! {
     sessionless_connections_expired,
     /// Connections that were refused because too many TLS handshakes were in progress.
     tls_handshake_exceeded,
+    /// TLS handshakes of clients that failed or took too long.
+    unsuccessful_handshake,
     /// How often a connection had to wait longer because of `request_throttle_max_requests`.
     request_throttle_wait_count,
     /// Throttled requests whose connections ended before they were processed.

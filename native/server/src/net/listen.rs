@@ -1,5 +1,6 @@
 //! Opens ports and accepts connections.
 
+use super::refusals::Refusals;
 use crate::platform::socket::{allow_rebind, allowed_ports, limit_silence, system_service};
 use crate::support::addresses::IpPreference;
 use std::fmt;
@@ -208,7 +209,8 @@ pub async fn accept(listener: &Listener, purpose: &str) -> (TcpStream, SocketAdd
         match next.await {
             Ok(accepted) => return accepted,
             Err(e) => {
-                warn!("{purpose}: can't accept a connection, retrying: {e}");
+                static FAILURES: Refusals = Refusals::new();
+                FAILURES.log(format_args!("{purpose}: can't accept a connection, retrying: {e}"));
                 sleep(Duration::from_millis(100)).await;
             }
         }

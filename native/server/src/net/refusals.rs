@@ -1,44 +1,67 @@
-//! Logs refused connections without filling the log, since refused clients often retry at once.
+//! Logs refused connections without filling the log, since refused clients and probes repeat themselves.
 
 use parking_lot::Mutex;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::time::{Duration, Instant};
-use tracing::warn;
+use tracing::{info, warn};
 
-/// How long refusals are only counted after one was logged.
+/// How long messages are only counted after one like them was logged.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Refusals for one reason.
+/// The most different messages that are logged in that time. Clients choose a part of their text.
+const MAX_CAUSES: usize = 8;
+
+/// Messages about one subject. Those that differ only in numbers and addresses have the same cause.
 #[derive(Debug, Default)]
 pub struct Refusals {
-    state: Mutex<State>,
+    causes: Mutex<BTreeMap<String, Cause>>,
 }
 
-#[derive(Debug, Default)]
-struct State {
-    logged: Option<Instant>,
+#[derive(Debug)]
+struct Cause {
+    logged: Instant,
     unlogged: u64,
 }
 
 impl Refusals {
-    /// Logs a refusal, at most once a minute.
-    pub fn log(&self, message: impl fmt::Display) {
-        match self.count(Instant::now()) {
-            Some(0) => warn!("{message}"),
-            Some(others) => warn!("{message} (other connections refused since the last such message: {others})"),
-            None => {}
-        }
+    /// Nothing is logged yet.
+    pub const fn new() -> Refusals {
+        Refusals { causes: Mutex::new(BTreeMap::new()) }
     }
 
-    /// Counts a refusal. If it has to be logged, returns how many were not logged before it.
-    fn count(&self, now: Instant) -> Option<u64> {
-        let mut state = self.state.lock();
-        if state.logged.is_some_and(|logged| now.saturating_duration_since(logged) < LOG_INTERVAL) {
-            state.unlogged += 1;
+    /// Logs a warning, at most once a minute for each cause.
+    pub fn log(&self, message: impl fmt::Display) {
+        self.due(message, Instant::now()).into_iter().for_each(|line| warn!("{line}"));
+    }
+
+    /// The same at the level `info`, for what also happens in a healthy ensemble.
+    pub fn note(&self, message: impl fmt::Display) {
+        self.due(message, Instant::now()).into_iter().for_each(|line| info!("{line}"));
+    }
+
+    /// Counts a message. Returns the line, if it has to be logged.
+    fn due(&self, message: impl fmt::Display, now: Instant) -> Option<String> {
+        let message = message.to_string();
+        let key = message.replace(|c: char| c.is_ascii_hexdigit() || !c.is_alphabetic(), "");
+        let is_recent = |cause: &Cause| now.saturating_duration_since(cause.logged) < LOG_INTERVAL;
+
+        let mut causes = self.causes.lock();
+        if let Some(cause) = causes.get_mut(&key).filter(|cause| is_recent(cause)) {
+            cause.unlogged += 1;
             return None;
         }
-        state.logged = Some(now);
-        Some(std::mem::take(&mut state.unlogged))
+
+        let others = causes.remove(&key).map_or(0, |cause| cause.unlogged);
+        if causes.len() >= MAX_CAUSES {
+            causes.retain(|_, cause| is_recent(cause));
+        }
+        if causes.len() >= MAX_CAUSES {
+            return None;
+        }
+
+        causes.insert(key, Cause { logged: now, unlogged: 0 });
+        Some(if others == 0 { message } else { format!("{message} ({others} more since the last such message)") })
     }
 }
 
@@ -47,9 +70,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_refusal_a_minute_is_logged_with_the_number_of_others() {
-        let (refusals, start) = (Refusals::default(), Instant::now());
-        let logged: Vec<_> = [0, 1, 59, 60, 61, 200].map(|s| refusals.count(start + Duration::from_secs(s))).into();
-        assert_eq!(logged, [Some(0), None, None, Some(2), None, Some(1)]);
+    fn one_message_a_minute_is_logged_with_the_number_of_others() {
+        let (refusals, start) = (Refusals::new(), Instant::now());
+        let due = |s| refusals.due(format_args!("[fe80::{s:x}]:{s}: no"), start + Duration::from_secs(s));
+        let lines: Vec<_> = [0, 1, 59, 60, 61].into_iter().filter_map(due).collect();
+        assert_eq!(lines, ["[fe80::0]:0: no", "[fe80::3c]:60: no (2 more since the last such message)"]);
+    }
+
+    #[test]
+    fn one_cause_hides_no_other_but_their_number_is_limited() {
+        let (refusals, start) = (Refusals::new(), Instant::now());
+        let logged = |now| (1..100).filter_map(|length| refusals.due("x".repeat(length), now)).count();
+        assert_eq!([logged(start), logged(start), logged(start + LOG_INTERVAL)], [MAX_CAUSES, 0, MAX_CAUSES]);
     }
 }

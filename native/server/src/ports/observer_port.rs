@@ -9,12 +9,14 @@ use crate::net::descriptors::share;
 use crate::net::listen::{self, ListenError, Listener, listen_patiently};
 use crate::net::refusals::Refusals;
 use crate::support::task;
+use crate::tls::first_byte;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use tokio::io::copy;
 use tokio::net::TcpStream;
 use tokio::sync::Semaphore;
+use tokio::time::timeout;
 use tracing::{debug, info};
 
 const KEY: &str = "observerMasterPort";
@@ -39,7 +41,7 @@ pub async fn start(context: &Arc<ServerContext>) -> Result<(), ListenError> {
 
 async fn accept(listener: Listener, context: Arc<ServerContext>) {
     let most = share(MAX_CONNECTIONS);
-    let (slots, refusals) = (Arc::new(Semaphore::new(most)), Refusals::default());
+    let (slots, refusals) = (Arc::new(Semaphore::new(most)), Arc::new(Refusals::new()));
     loop {
         let (stream, remote) = listen::accept(&listener, KEY).await;
         let Ok(slot) = slots.clone().try_acquire_owned() else {
@@ -48,17 +50,27 @@ async fn accept(listener: Listener, context: Arc<ServerContext>) {
             ));
             continue;
         };
-        let context = context.clone();
+        let (context, log) = (context.clone(), refusals.clone());
         task::spawn(async move {
-            if let Err(e) = forward(stream, remote, &context).await {
-                info!("{KEY}: stopped forwarding the observer at {remote} to the leader: {e}");
+            if let Err(e) = forward(stream, remote, &context, &log).await {
+                log.note(format_args!("{KEY}: stopped forwarding the observer at {remote} to the leader: {e}"));
             }
             drop(slot);
         });
     }
 }
 
-async fn forward(mut observer: TcpStream, remote: SocketAddr, context: &ServerContext) -> io::Result<()> {
+async fn forward(
+    mut observer: TcpStream,
+    remote: SocketAddr,
+    context: &ServerContext,
+    log: &Refusals,
+) -> io::Result<()> {
+    // An observer speaks first. A probe only checks that the port is open.
+    if !matches!(timeout(context.cfg.timeouts.handshake_timeout, first_byte(&observer)).await, Ok(Ok(Some(_)))) {
+        return Ok(());
+    }
+
     let id = context.serving().filter(|serving| !serving.is_read_only()).map(|serving| serving.leader);
     let Some((id, line)) = id.and_then(|id| lines(&context.members.lock()).remove_entry(&id)) else {
         debug!("{KEY}: closing the connection from {remote} because there is no leader");
@@ -67,7 +79,7 @@ async fn forward(mut observer: TcpStream, remote: SocketAddr, context: &ServerCo
     let connecting =
         context.cfg.ip_preference.connect(&line.host, line.quorum_port, context.cfg.timeouts.connect_timeout);
     let mut leader = connecting.await.map_err(io::Error::other)?;
-    info!("{KEY}: forwarding the observer at {remote} to the leader, server {id}");
+    log.note(format_args!("{KEY}: forwarding the observer at {remote} to the leader, server {id}"));
     let core = context.cfg.core();
     for stream in [&observer, &leader] {
         listen::tune(stream, core.init_time().max(core.sync_time()));

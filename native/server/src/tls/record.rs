@@ -22,5 +22,10 @@ pub fn is_record(bytes: &[u8]) -> bool {
 /// The connection broke.
 pub async fn first_byte(stream: &TcpStream) -> io::Result<Option<u8>> {
     let mut first = [0];
-    Ok((stream.peek(&mut first).await? > 0).then_some(first[0]))
+    match stream.peek(&mut first).await {
+        Ok(count) => Ok((count > 0).then_some(first[0])),
+        // Health checks of balancers often end like this.
+        Err(e) if e.kind() == io::ErrorKind::ConnectionReset => Ok(None),
+        Err(e) => Err(e),
+    }
 }

@@ -15,6 +15,7 @@ use super::peer_security::{PeerSecurity, expect_message};
 use crate::config_file::{ServerLine, ZooCfg, bracketed};
 use crate::net::descriptors::share;
 use crate::net::listen::{self, ListenError, Listener};
+use crate::net::refusals::Refusals;
 use crate::support::host_names::HOST_NAMES;
 use crate::support::task;
 use bytes::{Bytes, BytesMut};
@@ -27,7 +28,7 @@ use std::sync::Arc;
 use tokio::net::TcpStream;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::timeout;
-use tracing::{debug, info, warn};
+use tracing::{debug, info};
 use zebu_protocol::config::{MAX_ID, Membership};
 use zebu_protocol::id::ServerId;
 use zebu_protocol::input::Input;
@@ -209,21 +210,24 @@ impl Drop for ReconnectOnClose {
 async fn accept(listener: Listener, peers: Arc<Peers>) {
     let _reconnect = ReconnectOnClose(peers.clone());
     let (mut handshakes, most) = (JoinSet::new(), share(MAX_HANDSHAKES));
+    let refusals = Arc::new(Refusals::new());
     loop {
         let (stream, remote) = listen::accept(&listener, "election port").await;
         while handshakes.try_join_next().is_some() {}
+        let refusals = refusals.clone();
+        let reject =
+            move |why: &str| refusals.log(format_args!("election port: rejected connection from {remote}: {why}"));
         if handshakes.len() >= most {
-            warn!(
-                "election port: rejected connection from {remote}: {most} other connections have not sent their server id yet"
-            );
+            reject(&format!("{most} other connections have not sent their server id yet"));
             continue;
         }
+
         let peers = peers.clone();
         handshakes.spawn(task::boxed(async move {
             match timeout(peers.rules.handshake_timeout, greet(stream, remote, &peers)).await {
                 Ok(Ok(())) => {}
-                Ok(Err(why)) => warn!("election port: rejected connection from {remote}: {why}"),
-                Err(_) => warn!("election port: rejected connection from {remote}: it did not identify itself in time"),
+                Ok(Err(why)) => reject(&why),
+                Err(_) => reject("it did not identify itself in time"),
             }
         }));
     }

@@ -20,6 +20,7 @@ use crate::config_file::{ServerLine, ZooCfg};
 use crate::metrics::observers::Transport;
 use crate::net::descriptors::share;
 use crate::net::listen::{self, ListenError, Listener};
+use crate::net::refusals::Refusals;
 use crate::store::backlog::{DiskBacklog, Source};
 use crate::store::live_snapshot::LiveSnapshot;
 use crate::store::received::Receiving;
@@ -111,6 +112,8 @@ struct Shared<Q> {
     /// How long a peer may give no sign of life. The core has shorter limits for peers that it knows.
     silence: Duration,
     security: Arc<PeerSecurity>,
+    /// Connections with invalid packets. A scanner or a misdirected probe opens many.
+    broken: Refusals,
 }
 
 /// A message to a connection's writer task.
@@ -206,6 +209,7 @@ impl<Q: Send + 'static> Quorum<Q> {
         let field = cfg.max_buffer.saturating_mul(2);
         let core = cfg.core();
         let shared = Arc::new(Shared {
+            broken: Refusals::new(),
             mailbox,
             disk,
             owner,
@@ -402,10 +406,14 @@ fn weight(msg: &PeerMsg) -> usize {
 }
 
 async fn accept<Q: Send + 'static>(listener: Listener, shared: Arc<Shared<Q>>, slots: Arc<Semaphore>) {
+    let refusals = Arc::new(Refusals::new());
     loop {
         let (stream, remote) = listen::accept(&listener, "quorum port").await;
+        let refusals = refusals.clone();
+        let refuse =
+            move |why: String| refusals.log(format_args!("quorum port: refused connection from {remote}: {why}"));
         let Ok(slot) = slots.clone().try_acquire_owned() else {
-            warn!("quorum port: refused connection from {remote}: {} connections are open", share(MAX_CONNECTIONS));
+            refuse(format!("{} connections are open", share(MAX_CONNECTIONS)));
             continue;
         };
         debug!("quorum port: accepted connection from {remote}");
@@ -421,11 +429,11 @@ async fn accept<Q: Send + 'static>(listener: Listener, shared: Arc<Shared<Q>>, s
                 Ok(Some(channel)) => {
                     let opened = |conn| Input::Accepted { conn };
                     if let Err(why) = shared.start_serving(channel, Sender::Learner, opened, Some(slot)) {
-                        warn!("quorum port: refused connection from {remote}: {why}");
+                        refuse(why.to_string());
                     }
                 }
                 Ok(None) => {}
-                Err(why) => warn!("quorum port: refused connection from {remote}: {why}"),
+                Err(why) => refuse(why.to_string()),
             }
         });
     }
@@ -491,7 +499,7 @@ impl<Q: Send + 'static> Shared<Q> {
         tokio::select! {
             ended = self.receive(conn, reader, received, other) => match ended {
                 Ok(()) => debug!("quorum connection {conn} with {remote} ended"),
-                Err(why) => warn!("quorum connection {conn} with {remote}: closing it: {why}"),
+                Err(why) => self.broken.log(format_args!("quorum connection {conn} with {remote}: closing it: {why}")),
             },
             () = sending => {}
             () = async { dropped.notified().await; sleep(LINGER).await } => {}

@@ -46,6 +46,7 @@ async fn connected() -> (Quorum<()>, TcpStream, TcpStream) {
     let theirs = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
     let (ours, _) = listener.accept().await.unwrap();
     let shared = Arc::new(Shared {
+        broken: Refusals::new(),
         mailbox: Arc::new(Mailbox::new()),
         disk: Arc::new(DiskBacklog::new(LINGER)),
         owner: Handle::current(),

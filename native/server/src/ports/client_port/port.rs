@@ -4,26 +4,27 @@ use super::connection::{Connection, Served};
 use super::probe::Probe;
 use crate::clients::client_conns::Transport;
 use crate::clients::limits::Handshake;
+use crate::clients::refusal_log::Reason;
 use crate::context::ServerContext;
 use crate::net::descriptors::{Descriptors, PER_PORT, share};
 use crate::net::http::Scheme;
 use crate::net::listen::{Listener, accept};
 use crate::net::places::{Grace, Place, Places};
-use crate::net::refusals::Refusals;
 use crate::platform::socket;
 use crate::ports::watch_cleanup;
 use crate::support::entropy;
 use crate::support::task;
-use crate::tls::{Tls, is_handshake, record_per_packet};
+use crate::tls::{Tls, first_byte, is_handshake, record_per_packet};
 use parking_lot::Mutex;
 use socket2::SockRef;
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;
+use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use tokio::net::TcpStream;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 use tracing::{debug, warn};
 use zebu_protocol::auth::x509;
 use zebu_protocol::client_conn::ClientConn;
@@ -35,7 +36,6 @@ pub struct ClientPort {
     /// The number of connections by client address.
     by_ip: Mutex<HashMap<IpAddr, usize>>,
     descriptors: Descriptors,
-    refused: Refused,
     /// For connections above the limits, which may be probes.
     spare: Arc<Places>,
 }
@@ -76,14 +76,6 @@ enum Limit {
     ByIp(usize),
 }
 
-/// Refused connections by reason.
-#[derive(Debug, Default)]
-pub struct Refused {
-    descriptors: Refusals,
-    all: Refusals,
-    by_ip: Refusals,
-}
-
 /// Whether a client port uses TLS.
 #[derive(Clone)]
 pub enum ListenerMode {
@@ -100,7 +92,7 @@ impl ClientPort {
     pub fn new(context: Arc<ServerContext>, descriptors: Descriptors) -> ClientPort {
         // Without a grace period, since other clients wait to be accepted meanwhile.
         let spare = Places::new(share(PER_PORT), Grace::default());
-        ClientPort { context, by_ip: Mutex::default(), descriptors, refused: Refused::default(), spare }
+        ClientPort { context, by_ip: Mutex::default(), descriptors, spare }
     }
 
     /// Accepts connections forever.
@@ -164,13 +156,13 @@ impl ClientPort {
     }
 
     fn refuse(&self, remote: SocketAddr, limit: Limit) {
-        let refusals = match limit {
-            Limit::Descriptors => &self.refused.descriptors,
-            Limit::All(_) => &self.refused.all,
-            Limit::ByIp(_) => &self.refused.by_ip,
+        let reason = match limit {
+            Limit::Descriptors => Reason::NoDescriptors,
+            Limit::All(_) => Reason::TooManyConnections,
+            Limit::ByIp(_) => Reason::TooManyFromAddress,
         };
         self.context.metrics.counters.connection_rejected.fetch_add(1, Relaxed);
-        refusals.log(format_args!("client port: refused connection from {remote}: {limit}"));
+        self.context.conns.refusals.add(remote, reason, limit);
     }
 }
 
@@ -209,24 +201,30 @@ impl Admitted {
     }
 
     async fn serve_tls(mut self, stream: TcpStream, tls: Tls) {
-        let remote = self.remote;
-        let Some(handshake) = Handshake::begin(&self.port.context.limits) else {
-            self.port.context.metrics.counters.tls_handshake_exceeded.fetch_add(1, Relaxed);
-            warn!(
-                "client {remote}: closing connection, too many concurrent TLS handshakes \
-                        (netty.server.outstandingHandshake.limit)"
-            );
-            return;
+        let (remote, context) = (self.remote, self.port.context.clone());
+        let (counters, refusals) = (&context.metrics.counters, &context.conns.refusals);
+        let deadline = Instant::now() + context.cfg.timeouts.sessionless_timeout;
+
+        // A probe only checks that the port is open.
+        if !matches!(timeout_at(deadline, first_byte(&stream)).await, Ok(Ok(Some(_)))) {
+            return debug!("client {remote}: disconnected without sending anything");
+        }
+        let Some(handshake) = Handshake::begin(&context.limits) else {
+            counters.tls_handshake_exceeded.fetch_add(1, Relaxed);
+            return refusals.add(remote, Reason::TooManyHandshakes, "too many concurrent TLS handshakes");
         };
-        let accepted = timeout(self.port.context.cfg.timeouts.sessionless_timeout, tls.accept(stream)).await;
+
+        let accepted = timeout_at(deadline, tls.accept(stream)).await;
         drop(handshake);
-        match accepted {
-            Ok(Ok((stream, subject))) => {
+        match accepted.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
+            Ok((stream, subject)) => {
                 let transport = if subject.is_some() { Transport::MutualTls } else { Transport::Tls };
                 self.open(transport, subject).run(record_per_packet(stream)).await;
             }
-            Ok(Err(e)) => warn!("client {remote}: closing connection, TLS handshake failed: {e}"),
-            Err(_) => warn!("client {remote}: closing connection, TLS handshake timed out"),
+            Err(e) => {
+                counters.unsuccessful_handshake.fetch_add(1, Relaxed);
+                refusals.add(remote, Reason::TlsFailed, format_args!("TLS handshake failed: {e}"));
+            }
         }
     }
 

@@ -1,10 +1,11 @@
 //! Answers SASL requests with Kerberos. The core can't, since it does no I/O. The responses are as for DIGEST-MD5.
 
 use crate::kerberos::{Exchange, LoginStep};
+use crate::net::refusals::Refusals;
 use bytes::{Bytes, BytesMut};
 use std::net::SocketAddr;
 use tokio::task::block_in_place;
-use tracing::{debug, warn};
+use tracing::debug;
 use zebu_protocol::auth::sasl;
 use zebu_protocol::client_conn::{ClientConn, ClientConnEffect};
 use zebu_protocol::config::AccessRules;
@@ -44,7 +45,8 @@ pub fn on_sasl(
             out.extend([response(xid, Some(ZkError::SessionClosedRequireAuth), None), close(&failure.to_string())]);
         }
         Err(failure) if rules.allow_failed_sasl => {
-            warn!("client {remote}: continuing without SASL (allowSaslFailedClients): {failure}");
+            static FAILURES: Refusals = Refusals::new();
+            FAILURES.log(format_args!("client {remote}: continuing without SASL (allowSaslFailedClients): {failure}"));
             out.push(response(xid, None, None));
         }
         Err(failure) => out.extend([response(xid, Some(ZkError::AuthFailed), None), close(&failure.to_string())]),

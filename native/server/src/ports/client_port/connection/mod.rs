@@ -1,5 +1,6 @@
 //! One client connection. Its task decodes frames, answers reads, submits writes to the owner thread and sends responses.
 
+mod closing;
 mod disk_wait;
 mod finishing;
 mod incoming;
@@ -23,6 +24,7 @@ use crate::clients::client_conns::ConnHandle;
 use crate::clients::events::{EventRun, frames};
 use crate::clients::memory::{Pressure, SMALL};
 use crate::clients::message_queue::{MessageQueue, Queued};
+use crate::clients::refusal_log::Reason;
 use crate::context::ServerContext;
 use crate::context::trace_mask::Kind;
 use crate::kerberos::{Acceptor, Exchange};
@@ -44,10 +46,10 @@ use steps::{ConnectionStep, Steps};
 use stream::{Stream, WriteError};
 use tokio::io::AsyncReadExt as _;
 use tokio::time::{sleep, sleep_until};
-use tracing::{Level, debug, enabled, trace, warn};
+use tracing::{Level, debug, enabled, trace};
 use zebu_protocol::client_conn::{ClientConn, ClientConnEffect, Message};
 use zebu_protocol::effect::{CloseReason, ToClient};
-use zebu_protocol::id::ClientConnId;
+use zebu_protocol::id::{ClientConnId, SessionId};
 use zebu_protocol::input::{Input, Submission};
 use zebu_protocol::server::ReadStore as _;
 use zebu_protocol::tree::preload::PRELOAD_COUNT;
@@ -119,6 +121,8 @@ pub struct Connection {
     silent_until: Option<Instant>,
     /// Whether the next frame was left unprocessed because of the disk.
     waits_for_disk: bool,
+    /// The session that the client has asked for with the right password, until it has got it.
+    resuming: Option<SessionId>,
     closing: Option<CloseReason>,
 }
 
@@ -176,6 +180,7 @@ impl Connection {
             announced: None,
             silent_until: None,
             waits_for_disk: false,
+            resuming: None,
             closing: None,
         }
     }
@@ -239,10 +244,7 @@ impl Connection {
                         self.trim();
                         continue;
                     }
-                    if self.link.session().is_none() {
-                        self.context.metrics.counters.sessionless_connections_expired.fetch_add(1, Relaxed);
-                    }
-                    debug!("client {remote}: closing connection, the client was silent for too long");
+                    self.timed_out();
                     break;
                 }
             }
@@ -250,7 +252,7 @@ impl Connection {
                 && let Some(&word) = self.incoming.bytes.first_chunk::<4>()
             {
                 if crate::tls::is_record(&word) {
-                    warn!("client {remote}: closing connection, the client uses TLS, but this port does not");
+                    self.log_refusal(Reason::UnexpectedTls, "the client uses TLS, but this port does not");
                     return Served::Ended;
                 } else if !four_letter::is_word(word) {
                     self.is_new = false;
@@ -275,18 +277,15 @@ impl Connection {
                 }
                 Err(WriteError::Evicted) => return Served::Ended,
                 Err(e @ WriteError::SlowReader) => {
-                    warn!("client {remote}: closing connection, {e}");
+                    self.log_refusal(Reason::SlowReader, e);
                     return Served::Ended;
                 }
             }
             if let Some(why) = &self.closing {
-                match why {
-                    CloseReason::NotServing if self.link.session().is_none() => {
-                        self.context.metrics.counters.cnxn_closed_without_zk_server_running.fetch_add(1, Relaxed);
-                    }
-                    CloseReason::BadRequest(what) => warn!("client {remote}: closing connection: {what}"),
-                    why => debug!("client {remote}: closing connection: {why}"),
+                if *why == CloseReason::NotServing && self.link.session().is_none() {
+                    self.context.metrics.counters.cnxn_closed_without_zk_server_running.fetch_add(1, Relaxed);
                 }
+                debug!("client {remote}: closed: {why}");
                 return Served::Closing;
             }
         }
@@ -352,10 +351,10 @@ impl Connection {
             match self.incoming.take(self.context.cfg.max_buffer) {
                 Ok(None) => break,
                 Ok(Some((frame, _))) if frame.is_empty() => {
-                    self.closing = Some(CloseReason::BadRequest("the client sent an empty frame".into()));
+                    self.refuse(Reason::InvalidRequest, "the client sent an empty frame");
                 }
                 Ok(Some((frame, arrived))) => self.on_frame(frame, arrived),
-                Err(e) => self.closing = Some(CloseReason::BadRequest(format!("{e} (jute.maxbuffer)"))),
+                Err(e) => self.refuse(Reason::RequestTooLarge, e),
             }
         }
         if !self.submits.is_empty() {
@@ -451,9 +450,8 @@ impl Connection {
                 true
             }
             None => {
-                let why = "large requests already use too much memory (largeRequestMaxBytes)".into();
                 self.context.metrics.counters.large_requests_rejected.fetch_add(1, Relaxed);
-                self.closing = Some(CloseReason::BadRequest(why));
+                self.refuse(Reason::TooManyLargeRequests, "large requests already use too much memory");
                 false
             }
         }
@@ -568,18 +566,15 @@ impl Connection {
             }
             ClientConnEffect::Submit(mut request) => {
                 match &mut request {
-                    Submission::Connect(_) if self.leads_without_clients() => {
-                        self.closing = Some(CloseReason::NotServing);
-                        return;
-                    }
                     Submission::Connect(request) => {
-                        if !self.context.limits.admits(request) {
-                            self.context.metrics.counters.connection_rejected.fetch_add(1, Relaxed);
-                            let why = "too many clients are connecting at once (connection_throttle_tokens)".into();
-                            self.closing = Some(CloseReason::BadRequest(why));
+                        if self.refuse_as_leader() {
                             return;
                         }
-                        password::to_core(&self.context, request, self.handle.remote);
+                        if !self.context.limits.admits(request) {
+                            self.context.metrics.counters.connection_rejected.fetch_add(1, Relaxed);
+                            return self.refuse(Reason::Throttled, "too many clients are connecting at once");
+                        }
+                        self.resuming = password::to_core(&self.context, request, self.handle.remote);
                         let deficit = self.context.limits.token_deficit();
                         self.context.metrics.clients.with(|group| group.connection_token_deficit.add(deficit));
                         let counters = &self.context.metrics.counters;
@@ -598,13 +593,8 @@ impl Connection {
             }
             ClientConnEffect::Read { xid, request } => self.read(xid, request),
             ClientConnEffect::Identified => self.context.tree.identified(self.id(), self.link.auth()),
-            ClientConnEffect::Close(why) => self.closing = Some(why),
+            ClientConnEffect::Close(why) => self.close(why),
         }
-    }
-
-    /// Whether `leaderServes=no` keeps sessions off this server now.
-    fn leads_without_clients(&self) -> bool {
-        !self.context.cfg.leader_serves && self.context.serving().is_some_and(|serving| self.context.leads(&serving))
     }
 
     fn on_events(&mut self, run: &EventRun) {
@@ -632,9 +622,11 @@ impl Connection {
         }
         let connects = matches!(msg, ToClient::Connected(_));
         // The server may have become the leader since the request was submitted.
-        if connects && self.leads_without_clients() {
-            self.closing = Some(CloseReason::NotServing);
+        if connects && self.refuse_as_leader() {
             return;
+        }
+        if let ToClient::Close(CloseReason::SessionEnded(session)) = msg {
+            self.log_ended(session);
         }
         let mut effects = std::mem::take(&mut self.effects);
         match &msg {
@@ -656,6 +648,7 @@ impl Connection {
             let timeout = i64::from(self.link.session_timeout_ms().unwrap_or(0));
             self.handle.stats.timeout.store(timeout, Relaxed);
             self.handle.set_session(session);
+            self.resuming = None;
             self.handle.heard();
         }
         self.start_steps(effects);

@@ -3,32 +3,34 @@
 //! The core only knows the password that follows from the id. So its recordings and streams contain neither the secret
 //! nor a password made with it, and replay without them.
 
+use crate::clients::refusal_log::Reason;
 use crate::config_file::SessionSecrets;
 use crate::context::ServerContext;
 use bytes::Bytes;
 use std::net::SocketAddr;
+use zebu_protocol::id::SessionId;
 use zebu_protocol::processor;
 use zebu_protocol::wire::client::{ConnectRequest, ConnectResponse};
 
-/// Replaces a right password with the core's, and any other with one that the core refuses.
-pub fn to_core(context: &ServerContext, request: &mut ConnectRequest, remote: SocketAddr) {
+/// Replaces a right password with the core's, and any other with one that the core refuses. Returns the session that the
+/// client may resume.
+pub fn to_core(context: &ServerContext, request: &mut ConnectRequest, remote: SocketAddr) -> Option<SessionId> {
     let given = std::mem::take(&mut request.passwd);
     let session = request.session;
     if session.0 == 0 {
-        return;
+        return None;
     }
 
     let secrets = &context.cfg.session_secrets;
-    if secrets.accepts(session, &given) {
-        request.passwd = Bytes::copy_from_slice(&processor::password(session));
-    } else {
-        context.wrong_passwords.log(format_args!(
-            "client {remote}: wrong password for session {:#x}; if the session is its own, compare sessionSecretFile \
-             on all servers (fingerprints here: {})",
-            session.0,
-            secrets.fingerprints()
-        ));
+    if !secrets.accepts(session, &given) {
+        let fingerprints = secrets.fingerprints();
+        let what = format_args!("wrong password for session {:#x} (fingerprints here: {fingerprints})", session.0);
+        context.conns.refusals.add(remote, Reason::WrongPassword, what);
+        return None;
     }
+
+    request.passwd = Bytes::copy_from_slice(&processor::password(session));
+    Some(session)
 }
 
 /// Gives the client the password of the current secret, unless the response is a refusal.
