@@ -4,4 +4,5 @@ pub mod admin;
 pub mod four_letter;
 mod introspection;
 pub mod prometheus_http;
+mod readiness;
 pub mod startup_summary;

@@ -1,5 +1,6 @@
 //! The HTTP port for Prometheus.
 
+use super::readiness;
 use crate::config_file::ZooCfg;
 use crate::context::ServerContext;
 use crate::metrics::prometheus::{CONTENT_TYPE, page};
@@ -7,8 +8,9 @@ use crate::net::http::{self, Scheme};
 use crate::net::listen::{ListenError, Listener, listen_soon};
 use crate::tls::Tls;
 use axum::Router;
+use axum::extract::State;
 use axum::http::header;
-use axum::routing::get;
+use axum::routing::{any, get};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -59,12 +61,13 @@ pub async fn listen(cfg: &ZooCfg, ports: Vec<(u16, Scheme)>) -> Result<Vec<Port>
     Ok(open)
 }
 
-/// Serves `/metrics` forever.
+/// Serves `/metrics` and `/ready` forever.
 pub async fn serve(port: Port, context: Arc<ServerContext>) {
-    let metrics = move || {
-        let context = context.clone();
-        async move { ([(header::CONTENT_TYPE, CONTENT_TYPE)], page(&context.report().await)) }
+    let metrics = async |State(context): State<Arc<ServerContext>>| {
+        ([(header::CONTENT_TYPE, CONTENT_TYPE)], page(&context.report().await))
     };
-    let router = Router::new().route("/metrics", get(metrics));
+    let ready = async |State(context): State<Arc<ServerContext>>| readiness::respond(&context).await;
+
+    let router = Router::new().route("/metrics", get(metrics)).route(readiness::PATH, any(ready)).with_state(context);
     http::serve(port.scheme, port.listener, router, IDLE_TIMEOUT, "metrics port").await;
 }

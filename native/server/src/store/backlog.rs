@@ -56,6 +56,11 @@ impl DiskBacklog {
         self.bytes.load(SeqCst)
     }
 
+    /// Whether the disk has completed no write for too long.
+    pub fn hangs(&self) -> bool {
+        self.hangs.load(SeqCst)
+    }
+
     /// Whether more writes may be taken from this source.
     pub fn admits(&self, source: Source) -> bool {
         let has_room = self.bytes() <= queue_limit();

@@ -21,6 +21,7 @@ mod snapshot;
 
 use crate::config_file::Admin;
 use crate::context::ServerContext;
+use crate::monitoring::readiness;
 use crate::net::http;
 use crate::net::listen::listen;
 use crate::stream::Subscriptions;
@@ -77,6 +78,11 @@ struct Routes {
 async fn respond(routes: &Routes, request: Request) -> Response<Body> {
     let Routes { context, base, sites, commands, events } = routes;
     let path = request.uri().path();
+    // Balancers use any method and host name.
+    let command = path.strip_prefix(base).and_then(|rest| rest.strip_prefix('/'));
+    if path == readiness::PATH || command == Some(readiness::COMMAND) {
+        return readiness::respond(context).await;
+    }
     if let Some(Err(foreign)) = sites.as_ref().map(|sites| sites.check(&request)) {
         let name = path.rsplit('/').next().unwrap_or_default();
         return response::failure(name, StatusCode::FORBIDDEN, &foreign.to_string());
