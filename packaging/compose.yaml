@@ -10,7 +10,8 @@ x-server: &server
     context: .
     dockerfile: Containerfile
   restart: unless-stopped
-  stop_grace_period: 30s
+  # The server ends a shutdown that hangs after 30 s.
+  stop_grace_period: 40s
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   healthcheck:

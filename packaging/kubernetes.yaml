@@ -62,7 +62,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # How long preStop may wait for another server.
+      # How long preStop may wait for another server. After a failed probe, that probe's own period counts.
       terminationGracePeriodSeconds: 1800
       securityContext:
         runAsNonRoot: true
@@ -118,13 +118,16 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 10
             failureThreshold: 360
-          # It passes without a quorum, since a restart would not help then.
+            terminationGracePeriodSeconds: 10
+          # It passes without a quorum, since a restart would not help then. A server that doesn't answer is killed
+          # within a minute.
           livenessProbe:
             exec:
               command: [/usr/bin/zebu-pod, alive]
-            periodSeconds: 10
-            timeoutSeconds: 10
-            failureThreshold: 6
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 8
+            terminationGracePeriodSeconds: 10
           readinessProbe:
             exec:
               command: [/usr/bin/zebu-pod, ready]

@@ -95,6 +95,7 @@ fn serve(args: &Args) -> Result<(), ServeError> {
     if args.in_demo {
         server.join_demo()?;
     }
+    server.exit_if_hung()?;
 
     let (stop, stopped) = oneshot::channel();
     *phase.lock().unwrap_or_else(PoisonError::into_inner) = Phase::Serving(stop);
@@ -142,8 +143,9 @@ impl Phase {
                 process::exit(0);
             }
             Phase::Serving(stop) => {
-                info!("received {name}, shutting down");
+                // First, since the log may be blocked.
                 drop(stop);
+                info!("received {name}, shutting down");
             }
             Phase::Stopping if signal == Stop::Interrupt => {
                 info!("received {name} during the shutdown, exiting at once");

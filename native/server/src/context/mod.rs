@@ -24,6 +24,7 @@ use crate::tls::PortTls;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::fmt;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
@@ -102,6 +103,8 @@ pub struct ServerContext {
     pub checkup: tokio::sync::Mutex<Option<(Instant, Checkup)>>,
     /// Whether and in which role the server serves clients.
     pub serving: Mutex<Option<Serving>>,
+    /// Whether a shutdown was requested.
+    pub is_stopping: AtomicBool,
     /// The metrics.
     pub metrics: Arc<Metrics>,
     /// Which events the log level `trace` includes.
@@ -140,6 +143,7 @@ impl ServerContext {
             cut_links: Mutex::default(),
             checkup: tokio::sync::Mutex::default(),
             serving: Mutex::new(None),
+            is_stopping: AtomicBool::new(false),
             metrics,
             trace: TraceMask::default(),
             last_snapshot,

@@ -3,6 +3,7 @@
 mod error;
 mod listeners;
 mod tasks;
+mod watchdog;
 
 pub use error::ServeError;
 
@@ -38,6 +39,7 @@ use listeners::{choose_client_ports, open_client_ports, open_peer_ports};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
@@ -132,6 +134,11 @@ impl Prepared {
             context.owner.push(Input::Tick);
         })?);
         Ok(())
+    }
+
+    /// Ends the whole process if the server hangs, or if its shutdown does.
+    pub fn exit_if_hung(&self) -> io::Result<()> {
+        watchdog::start(self.context())
     }
 
     /// Serves until the sender of `stop` is used or dropped, or the server fails.
@@ -349,6 +356,7 @@ async fn wait_for_end(
     let ended = tokio::select! {
         ended = &mut end => ended,
         _ = stop => {
+            context.is_stopping.store(true, Relaxed);
             context.owner.request(OwnerRequest::Shutdown);
             let ended = end.await;
             // Connections get a moment to send their last responses.
