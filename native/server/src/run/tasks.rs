@@ -3,12 +3,14 @@
 use crate::config_file::reachable_lines;
 use crate::context::ServerContext;
 use crate::store::hosts_file;
+use crate::store::journal_file::JournalFile;
 use crate::support::files::FileError;
 use crate::support::memory_limit::return_free_memory;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 use tracing::warn;
+use zebu_live::incidents::Journal;
 use zebu_protocol::input::Input;
 
 /// The longest time until an incident is stored, and until the load is.
@@ -50,7 +52,7 @@ pub async fn store_journal_regularly(context: Arc<ServerContext>) {
         }
 
         stored = Some((revision, Instant::now()));
-        let error = store_journal(context.clone()).await.err();
+        let error = on_journal(context.clone(), |file, present| file.update(present)).await.err();
         if let Some(error) = error.as_ref().filter(|_| !has_failed) {
             warn!("{error} ({}); the server goes on, but a restart loses its recent incidents", error.advice());
         }
@@ -58,13 +60,21 @@ pub async fn store_journal_regularly(context: Arc<ServerContext>) {
     }
 }
 
-/// Stores the journal of incidents now.
+/// Stores the journal of incidents for the last time.
 ///
 /// # Errors
 /// The file can't be written.
 pub async fn store_journal(context: Arc<ServerContext>) -> Result<(), FileError> {
-    let writing =
-        tokio::task::spawn_blocking(move || context.journal_file.write(|| context.incidents.lock().journal().clone()));
+    on_journal(context, |file, present| file.finish(present)).await
+}
+
+/// Writes the file, with a function that takes the present journal.
+type WriteJournal = fn(&JournalFile, &dyn Fn() -> Journal) -> Result<(), FileError>;
+
+async fn on_journal(context: Arc<ServerContext>, write: WriteJournal) -> Result<(), FileError> {
+    let writing = tokio::task::spawn_blocking(move || {
+        write(&context.journal_file, &|| context.incidents.lock().journal().clone())
+    });
     // A panic there has already been logged.
     writing.await.unwrap_or(Ok(()))
 }

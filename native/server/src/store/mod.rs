@@ -18,6 +18,7 @@ pub mod epochs;
 pub(crate) mod hosts_file;
 pub mod inspect;
 mod install;
+mod journal_change;
 pub(crate) mod journal_file;
 pub mod lineage;
 pub(crate) mod live_snapshot;
