@@ -2,6 +2,7 @@
 
 use super::error::ConfigError;
 use super::finding::{Finding, SettingVerdict};
+use super::jmx;
 use super::origin::Origin;
 use super::shell::{Shell, Word};
 use super::text;
@@ -110,6 +111,8 @@ impl JavaSettings {
                     SettingVerdict::Ignored,
                     "Zebu doesn't read this variable; add its options to SERVER_JVMFLAGS or JVMFLAGS",
                 )
+            } else if let Some(reason) = jmx::of_variable(name, &shell.words(name)) {
+                (SettingVerdict::Ignored, reason)
             } else {
                 (SettingVerdict::Irrelevant, "this variable is not passed to the server as a Java option")
             };
@@ -121,14 +124,31 @@ impl JavaSettings {
                 self.findings.push(Finding::new(origin.clone(), name, verdict, reason));
             }
         }
+        self.find_jmx_variables(&environment, &shell, &lists);
         self.findings.append(&mut shell.findings);
         Ok(())
+    }
+
+    /// Adds the environment variables that turn on JMX, unless they have a finding as a script's variable or as options.
+    fn find_jmx_variables(&mut self, environment: &BTreeMap<String, String>, shell: &Shell<'_>, lists: &[&str]) {
+        for name in environment.keys() {
+            let origin = Origin::Variable(name.as_str().into());
+            let is_known = shell.assignments.iter().any(|(_, assigned)| assigned == name)
+                || lists.iter().any(|list| shell.uses(list, &origin));
+            if let Some(reason) = jmx::of_variable(name, &shell.words(name)).filter(|_| !is_known) {
+                self.findings.push(Finding::new(origin, name, SettingVerdict::Ignored, reason));
+            }
+        }
     }
 
     fn add(&mut self, Word { origin, text, doubt }: Word) {
         let (option, value) = text.split_once('=').unwrap_or((&text, ""));
         let (setting, verdict, reason) = if text.is_empty() {
             ("a variable", SettingVerdict::Ignored, doubt.unwrap_or_default())
+        } else if let Some(reason) =
+            jmx::of_option(option).filter(|_| !option.contains(Word::COMPUTED) || !option.starts_with("-D"))
+        {
+            (option, SettingVerdict::Ignored, reason.into())
         } else if option.contains(Word::COMPUTED) && (option.starts_with("-D") || !option.starts_with('-')) {
             (
                 option,

@@ -12,6 +12,7 @@ mod https;
 mod identity;
 mod jaas;
 mod java;
+mod jmx;
 mod kerberos;
 mod keys;
 mod limits;

@@ -286,3 +286,46 @@ fn the_port_for_observers_is_refused_with_host_name_verification() {
     let cfg = read(&format!("{lines}ssl.quorum.hostnameVerification=false")).expect("valid");
     assert_eq!(cfg.observer_master_port, Some(3));
 }
+
+#[test]
+fn each_way_to_monitor_with_java_is_ignored_and_names_its_replacement() {
+    let names_replacement = |script: &str, variables: &[(&str, &str)]| {
+        let review = review_of(&[("zoo.cfg", ALONE), ("java.env", script)], variables).expect(script);
+        assert!(review.result.is_ok() && !format!("{:?}", review.findings).contains("secret"), "{script}");
+
+        let ignored = review.findings.iter().filter(|finding| finding.verdict == SettingVerdict::Ignored);
+        ignored.filter(|finding| finding.reason.contains("metricsProvider.className")).count()
+    };
+
+    for (name, value, count) in [
+        ("SERVER_JVMFLAGS", "-javaagent:/opt/jmx_prometheus_javaagent.jar=7070:/opt/rules.yaml", 1),
+        ("JVMFLAGS", "-javaagent:/opt/jolokia-jvm-agent.jar=port=8778,password=secret", 1),
+        ("JAVA_TOOL_OPTIONS", "-javaagent:/opt/opentelemetry-javaagent.jar", 1),
+        ("JVMFLAGS", "-Dcom.sun.management.jmxremote -Dcom.sun.management.jmxremote.port=9010", 2),
+        ("JVMFLAGS", "-Dcom.sun.management.config.file=/etc/management.properties", 1),
+        ("JVMFLAGS", "-Djava.rmi.server.hostname=zk1", 1),
+        ("JMXPORT", "9010", 1),
+        ("JMXHOSTNAME", "zk1", 1),
+        ("JMXAUTH", "false", 1),
+        ("JMXSSL", "true", 1),
+        ("JMXLOCALONLY", "true", 1),
+        ("JMXDISABLE", "false", 1),
+        ("JMX_PORT", "9010", 1),
+        ("JMX_ENABLED", "true", 1),
+        ("KAFKA_JMX_PORT", "9010", 1),
+        ("KAFKA_JMX_OPTS", "-Dcom.sun.management.jmxremote", 1),
+        ("KAFKA_OPTS", "-javaagent:/opt/jmx_prometheus_javaagent.jar=7070:/opt/rules.yaml", 1),
+        ("ZOOMAIN", "-Dcom.sun.management.jmxremote org.apache.zookeeper.server.quorum.QuorumPeerMain", 1),
+        ("JMXDISABLE", "true", 0),
+        ("JMX_ENABLED", "false", 0),
+        ("JMXPORT", "", 0),
+        ("CLIENT_JVMFLAGS", "-Dcom.sun.management.jmxremote", 0),
+        ("JVMFLAGS", "-Xmx1g -Dzookeeper.jmx.log4j.disable=true", 0),
+    ] {
+        assert_eq!(names_replacement(&format!("export {name}='{value}'"), &[]), count, "{name}={value} in a script");
+        assert_eq!(names_replacement("", &[(name, value)]), count, "{name}={value} in the environment");
+    }
+
+    assert_eq!(names_replacement("JVMFLAGS=-javaagent:$(ls /opt/jmx*.jar)=7070:rules.yaml", &[]), 1);
+    assert_eq!(names_replacement("JMX=-Dcom.sun.management.jmxremote\nJVMFLAGS=$JMX", &[]), 1);
+}

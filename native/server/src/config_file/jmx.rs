@@ -1,0 +1,46 @@
+//! Recognises the ways to turn on JMX or a Java agent. Whoever monitors that way loses all alerts without a warning.
+
+use super::shell::Word;
+
+/// What the operator has to know.
+const JMX: &str = "Zebu has no JMX, so these metrics and their alerts end. Set \
+                   metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider, or \
+                   read the AdminServer's /commands/monitor; docs/migration.md has the new names";
+
+const AGENT: &str = "Zebu runs no Java agent. If this one monitors the server, read the metrics from \
+                     metricsProvider.className or the AdminServer instead; docs/migration.md has their names";
+
+/// Why a Java option without its value is ignored, if it has to do with monitoring.
+pub fn of_option(option: &str) -> Option<&'static str> {
+    let is_agent = option.starts_with("-javaagent:");
+    let is_jmx = match option.strip_prefix("-D") {
+        // This one only hides the beans of Log4j.
+        Some(name) if name.ends_with("jmx.log4j.disable") => false,
+        Some(name) => name.starts_with("com.sun.management.") || name.starts_with("java.rmi.") || names_jmx(name),
+        None => is_agent && names_jmx(option),
+    };
+    is_jmx.then_some(JMX).or(is_agent.then_some(AGENT))
+}
+
+/// The same for a variable: `JMXPORT` and the others of `zkServer.sh`, those of Kafka and of container images, and any
+/// that has such an option.
+pub fn of_variable(name: &str, value: &[Word]) -> Option<&'static str> {
+    let says = |text: &str| matches!(value, [word] if word.text.eq_ignore_ascii_case(text));
+    let is_off = match name {
+        "CLIENT_JVMFLAGS" => true,
+        _ if name.contains("DISABLE") => !says("false"),
+        _ if name.contains("ENABLE") => says("false") || says("no"),
+        _ => false,
+    };
+    if is_off || value.is_empty() {
+        return None;
+    }
+
+    let in_options = || value.iter().find_map(|word| of_option(word.text.split('=').next()?));
+    names_jmx(name).then_some(JMX).or_else(in_options)
+}
+
+fn names_jmx(text: &str) -> bool {
+    let text = text.to_ascii_lowercase();
+    text.contains("jmx") || text.contains("jolokia")
+}
