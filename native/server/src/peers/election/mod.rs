@@ -177,7 +177,7 @@ impl Election {
     }
 }
 
-/// Tries whether the ports of other servers can be reached. It sends nothing, so neither core notices it.
+/// Tries whether other servers can be reached. It opens an election connection only if there is none.
 #[derive(Clone)]
 pub struct LinkCheck(Arc<Peers>);
 

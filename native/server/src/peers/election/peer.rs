@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 use tokio::task::AbortHandle;
-use tokio::time::{sleep, timeout};
+use tokio::time::{sleep, timeout, timeout_at};
 use tracing::{debug, info, warn};
 use zebu_protocol::id::ServerId;
 use zebu_protocol::input::Input;
@@ -53,6 +53,9 @@ const PAUSE_AFTER_REFUSAL: Duration = Duration::from_millis(200);
 
 /// How long a check of a link waits. TCP repeats a lost attempt after a second.
 const CHECK_TIMEOUT: Duration = Duration::from_millis(1500);
+
+/// How often that check looks for the peer's notification.
+const CHECK_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Receives inputs for the core: new connections, notifications and refused connections.
 pub type Deliver = dyn Fn(Input) + Send + Sync;
@@ -137,6 +140,7 @@ struct Inquiry {
 /// An open connection.
 struct Connection {
     number: u64,
+    since: Instant,
     remote: Option<IpAddr>,
     task: AbortHandle,
     wake: Arc<Notify>,
@@ -205,13 +209,15 @@ impl Peer {
         }
     }
 
-    /// Whether it accepts connections at its election port, and at this one. `None` if it is Apache's server.
+    /// Whether it accepts connections at its election port and at this one, and has spoken on its election connection.
+    /// `None` if it is Apache's server.
     pub async fn can_be_reached(&self, quorum_port: Option<u16>, rules: &Rules) -> Option<bool> {
         let Slot { is_apache, was_refused, .. } = *self.slot.lock();
         if is_apache {
             return None;
         }
 
+        let deadline = tokio::time::Instant::now() + CHECK_TIMEOUT;
         let election = {
             let places = self.places.lock();
             places.moved().unwrap_or(&places.listed).clone()
@@ -223,7 +229,31 @@ impl Peer {
             }
             None => true,
         };
-        Some(!was_refused && tokio::join!(accepts(Some(election)), accepts(quorum)) == (true, true))
+        let is_open = !was_refused && tokio::join!(accepts(Some(election)), accepts(quorum)) == (true, true);
+
+        // A proxy accepts connections for a dead server too.
+        Some(is_open && timeout_at(deadline, self.is_heard()).await.is_ok())
+    }
+
+    /// Waits for a connection on which the peer has sent a notification. It sends one on each new connection.
+    async fn is_heard(&self) {
+        {
+            let mut slot = self.slot.lock();
+            // A proxy may keep a connection that it couldn't pass on.
+            let is_stale = |connection: &Connection| connection.since.elapsed() > slot.inquiry_timeout();
+            if slot.is_unheard && slot.connection.as_ref().is_some_and(is_stale) {
+                slot.end_connection();
+            }
+            if slot.connection.is_none() {
+                slot.call = true;
+                self.wake.notify_one();
+            }
+        }
+
+        let is_heard = |slot: &Slot| slot.connection.is_some() && !slot.is_unheard;
+        while !is_heard(&self.slot.lock()) {
+            sleep(CHECK_POLL_INTERVAL).await;
+        }
     }
 
     /// Ends its connection.
@@ -425,7 +455,7 @@ impl Peer {
                 }
             }
         });
-        slot.connection = Some(Connection { number, remote, task: task.abort_handle(), wake, _host: host });
+        slot.connection = Some(Connection { number, since, remote, task: task.abort_handle(), wake, _host: host });
         self.connected.notify_waiters();
     }
 
