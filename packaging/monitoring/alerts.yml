@@ -89,7 +89,7 @@ groups:
           severity: warning
         annotations:
           summary: >-
-            {{ $labels.instance }} refuses clients. Its log names the limit.
+            {{ $labels.instance }} refuses clients. Its log names the limit, and what to do.
       - alert: ZooKeeperDigestMismatch
         expr: |
           (increase(digest_mismatches_count_total{job=~"(zebu|zookeeper).*"}[15m])
@@ -99,14 +99,15 @@ groups:
         annotations:
           summary: >-
             The digest of {{ $labels.instance }} differed from the leader's. Compare the output of hash on both.
+      # Only sequence numbers need an action. Versions wrap.
       - alert: ZooKeeperZnodeCounterHigh
         expr: |
-          znode_counters_high{job=~"(zebu|zookeeper).*"} > 0
+          znode_counter_max{job=~"(zebu|zookeeper).*"} >= 1000000000
         labels:
           severity: warning
         annotations:
           summary: >-
-            A version or sequence number on {{ $labels.instance }} has passed one billion. The log names the znode.
+            A sequence number on {{ $labels.instance }} has passed one billion. The log names the znode, and what to do.
       - alert: ZooKeeperZnodeCounterNearLimit
         expr: |
           znode_counter_max{job=~"(zebu|zookeeper).*"} > 2000000000

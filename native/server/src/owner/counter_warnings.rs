@@ -3,7 +3,7 @@
 use crate::store::shared_tree::SharedTree;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use tracing::{error, warn};
+use tracing::{error, info, warn};
 use zebu_protocol::server::{ReadStore as _, Server};
 use zebu_protocol::time::Instant;
 use zebu_protocol::tree::{Counter, HighCounter, Tree, path};
@@ -41,15 +41,19 @@ impl CounterWarnings {
             self.check_at = Some(now + CHECK_INTERVAL);
             self.refused.expire(now);
             self.warned.expire(now);
-            for warning in server.store().read(|state| self.due_warnings(&state.tree, now)) {
-                warn!("{warning}");
+            for (counter, warning) in server.store().read(|state| self.due_warnings(&state.tree, now)) {
+                match counter {
+                    Counter::Creates => warn!("{warning}"),
+                    // It is high for three quarters of its cycle, and needs no action.
+                    Counter::Version | Counter::AclVersion => info!("{warning}"),
+                }
             }
         }
     }
 
-    fn due_warnings(&mut self, tree: &Tree, now: Instant) -> Vec<String> {
+    fn due_warnings(&mut self, tree: &Tree, now: Instant) -> Vec<(Counter, String)> {
         let due = tree.high_counters().filter(|high| self.warned.add(high.path, high.counter, now + WARNING_INTERVAL));
-        due.map(warning).collect()
+        due.map(|high| (high.counter, warning(high))).collect()
     }
 }
 
