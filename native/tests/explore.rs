@@ -123,6 +123,23 @@ fn copied_files_and_options_make_a_deployment_that_can_be_read_again() {
     assert_eq!(parsed(print("saved.json --round-trip 5ms")).get("round_trips"), None);
 }
 
+#[test]
+fn mistakes_in_a_deployment_file_have_their_place_and_a_remedy() {
+    let folder = tempfile::tempdir().unwrap();
+    for (text, said) in [
+        ("{\n\"sevrers\": []}", "“servers”"),
+        ("{\n\"name\": 3}", "Write a text in quotes"),
+        ("{\n\"servers\": [{\"host\": \"a\"}]}", "Add the field “id”"),
+        ("{\n\"deployment\": {\"sync_us\": \"2ms\"}}", "deployment.sync_us"),
+        ("{\n\"servers\": [{\"id\": \"1\"}]}", "Write a whole number"),
+        ("{\n\"servers\": [", "ends too early"),
+    ] {
+        fs::write(folder.path().join("a.json"), text).unwrap();
+        let (code, output) = explore_in(folder.path(), "a.json");
+        assert!(code == 2 && output.contains("Line 2") && output.contains(said), "{output}");
+    }
+}
+
 /// A file as editors save it.
 fn saved_forms(text: &str) -> [Vec<u8>; 6] {
     [

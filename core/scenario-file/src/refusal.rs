@@ -54,6 +54,10 @@ pub(crate) fn of_content(text: &str, root: &str, completed: &str, error: &Error)
         [field] if message.starts_with("missing field") => (ended, Mistake::Missing((*field).into())),
         [found, known @ ..] if message.starts_with("unknown ") => (last, Mistake::Unknown(Name::new(found, known))),
         _ if last.ends_with("/predict/answer") => (last, Mistake::Form(Phrase::FormAnswer)),
+        // Outside of the steps, the ids and times of a deployment have such types.
+        _ if message.contains("expected i") && !format!("{root}{last}").starts_with("/steps") => {
+            (last, Mistake::Form(Phrase::FormNumber))
+        }
         _ => {
             let form = FORMS.iter().find(|(part, _)| message.contains(part));
             (last, Mistake::Form(form.map_or(Phrase::FormOther, |(_, form)| *form)))

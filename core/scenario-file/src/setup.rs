@@ -1,7 +1,9 @@
 //! Reads and writes a [`Setup`]. Scenario files, saved runs and drafts have the same fields for it.
 
 use crate::json::{read_part, to_json};
+use crate::phrase::Phrase;
 use crate::problem::{Mistake, Name, Problem};
+use crate::refusal;
 use serde_json::{Value, json};
 use zebu_core::edition::Edition;
 use zebu_core::scenario::Setup;
@@ -91,6 +93,21 @@ fn read_bug(written: &Value, text: &str) -> Result<Option<PublishedBug>, Problem
         let known: Vec<&str> = PublishedBug::ALL.iter().map(|bug| bug.name()).collect();
         Problem::at(text, "/bug", Mistake::Unknown(Name::new(&name, &known)))
     })
+}
+
+/// Reads a JSON file that is a deployment, or has the field `deployment`. `None` for a scenario without one.
+///
+/// # Errors
+/// The first mistake in its form. Its values are not checked.
+pub fn deployment_in(text: &str) -> Result<Option<Deployment>, Problem> {
+    let json: Value = serde_json::from_str(text).map_err(|error| refusal::of_syntax(text, &error))?;
+    match json.get("deployment") {
+        Some(written) => read_deployment(written, text).map(Some),
+        None if json.get("steps").is_some() => Ok(None),
+        // Serde would take a list for the fields in their order.
+        None if !json.is_object() => Err(Problem::of_file(Mistake::Form(Phrase::FormObject))),
+        None => read_part(&json, "", text).map(Some),
+    }
 }
 
 fn read_deployment(written: &Value, text: &str) -> Result<Deployment, Problem> {

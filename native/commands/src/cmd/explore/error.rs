@@ -21,10 +21,10 @@ pub enum Error {
     NoDynamicFile(usize),
     #[error(transparent)]
     Import(#[from] ImportError),
-    #[error("{0}; `zebu explore two-sites --print-deployment` prints an example")]
-    Json(#[from] serde_json::Error),
-    #[error("{0}")]
-    Scenario(String),
+    #[error("{0} `zebu explore two-sites --print-deployment` prints an example")]
+    Json(String),
+    #[error("can't write the deployment: {0}")]
+    Encode(#[from] serde_json::Error),
     #[error("this scenario has no \"deployment\"; add one, or use `zebu scenario run`")]
     NoDeployment,
     #[error("server {0} is in no site; add it to a --site")]

@@ -3,13 +3,11 @@
 use super::error::Error;
 use crate::Build;
 use crate::cmd::scenario::describe;
-use serde_json::Value;
 use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use zebu_config_file::keys::Keys;
 use zebu_config_file::properties;
-use zebu_core::sim::WorldSpec;
 use zebu_core::sim::deployment::{Deployment, Preset};
 use zebu_scenario_file::import::{Import, ImportError};
 use zebu_scenario_file::{MAX_SIZE, setup};
@@ -52,14 +50,8 @@ fn contents(path: &Path) -> Result<Vec<u8>, Error> {
 }
 
 fn of_json(text: &str, build: Build) -> Result<Deployment, Error> {
-    let json: Value = serde_json::from_str(text)?;
-    let setup =
-        setup::read(WorldSpec::default(), &json, text).map_err(|problem| Error::Scenario(describe(&problem, build)))?;
-    match setup.deployment() {
-        Some(deployment) => Ok(Deployment::clone(deployment)),
-        None if json.get("steps").is_some() => Err(Error::NoDeployment),
-        None => Ok(serde_json::from_str(text)?),
-    }
+    let deployment = setup::deployment_in(text).map_err(|problem| Error::Json(describe(&problem, build)))?;
+    deployment.ok_or(Error::NoDeployment)
 }
 
 fn of_zoo_cfg(file: &Path, bytes: &[u8]) -> Result<Import, Error> {

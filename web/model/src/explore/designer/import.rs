@@ -2,9 +2,9 @@
 
 use super::refusal::Refusal;
 use crate::texts::{Key, Texts};
-use serde_json::Value;
-use zebu_core::sim::deployment::{Deployment, Preset};
+use zebu_core::sim::deployment::Deployment;
 use zebu_scenario_file::import::{ImportError, MAX_SIZE, Remark};
+use zebu_scenario_file::setup;
 
 /// Reads files, and remembers a `zoo.cfg` whose dynamic file is still to come.
 #[derive(Default)]
@@ -43,15 +43,7 @@ fn from_configuration(earlier: &[File], new: &[File]) -> Result<(Deployment, Vec
 }
 
 fn from_json(text: &str) -> Result<Deployment, Refusal> {
-    let refusal = |error: serde_json::Error| Refusal::Json(error.to_string().chars().take(300).collect());
-    let json: Value = serde_json::from_str(text).map_err(refusal)?;
-
-    let deployment = match json.get("deployment") {
-        Some(Value::String(name)) => Preset::named(name).ok_or(Refusal::NoDeployment)?.deployment(),
-        Some(inner) => serde_json::from_str(&inner.to_string()).map_err(refusal)?,
-        None if json.get("servers").is_some() => serde_json::from_str(text).map_err(refusal)?,
-        None => return Err(Refusal::NoDeployment),
-    };
+    let deployment = setup::deployment_in(text).map_err(Refusal::Json)?.ok_or(Refusal::NoDeployment)?;
     deployment.validate()?;
     Ok(deployment)
 }

@@ -1,8 +1,10 @@
 //! Why a change, a file or an address was refused.
 
+use crate::lessons::scenario_file::FileError;
 use crate::route::deployments::LinkError;
 use crate::texts::{Key, Texts, deployments};
 use zebu_core::sim::deployment::DeploymentError;
+use zebu_scenario_file::Problem;
 use zebu_scenario_file::import::ImportError;
 
 #[derive(Debug, PartialEq)]
@@ -12,7 +14,7 @@ pub enum Refusal {
     DamagedLink,
     UnreadableFile,
     NoDeployment,
-    Json(String),
+    Json(Problem),
     Configuration(ImportError),
     Deployment(DeploymentError),
 }
@@ -25,7 +27,10 @@ impl Refusal {
             Self::DamagedLink => texts.t(Key::DesignerRefusedLink),
             Self::UnreadableFile => texts.t(Key::DesignerRefusedUnreadable),
             Self::NoDeployment => texts.t(Key::DesignerRefusedNoDeployment),
-            Self::Json(reason) => texts.fill(Key::DesignerRefusedJson, &[("reason", reason)]),
+            Self::Json(problem) => {
+                let reason = FileError::Scenario(problem.clone()).describe(texts);
+                texts.fill(Key::DesignerRefusedJson, &[("reason", &reason)])
+            }
             Self::Configuration(error) => of_configuration(texts, error),
             Self::Deployment(error) => deployments::refusal(texts, error),
         }
