@@ -84,8 +84,8 @@ CASES = {
     **each(
         "command",
         """activity configuration connection_stat_reset connections dirs dump environment get_trace_mask hash health
-        initial_configuration is_read_only last_snapshot leader monitor observer_connection_stat_reset observers ruok
-        server_stats snapshot stat_reset stats system_properties voting_view watch_summary watches watches_by_path
+        initial_configuration is_read_only last_snapshot leader monitor observer_connection_stat_reset observers ready
+        ruok server_stats snapshot stat_reset stats system_properties voting_view watch_summary watches watches_by_path
         zabstate""",
         commands,
     ),

@@ -356,8 +356,8 @@ CASES = {
         "command",
         """activity configuration connection_stat_reset connections dirs dump environment get_trace_mask hash
         health incidents initial_configuration is_read_only last_snapshot leader monitor observer_connection_stat_reset
-        observers ruok server_stats stat_reset stats system_properties voting_view watch_summary watches watches_by_path
-        zabstate""",
+        observers ready ruok server_stats stat_reset stats system_properties voting_view watch_summary watches
+        watches_by_path zabstate""",
         LargeServer.command,
     ),
     "command events": [
