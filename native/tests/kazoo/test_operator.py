@@ -71,6 +71,7 @@ GAUGES = """
     inline_connections znode_counters_high znode_counter_max unsynced_bytes snapshot_pending last_snapshot_age_seconds
     outstanding_tls_handshake connection_drop_probability process_open_fds process_max_fds process_start_time_seconds
     process_resident_memory_bytes process_virtual_memory_bytes
+    memory_limit_bytes next_snapshot_bytes refusing_growth
 """.split()
 LEADERS = """
     learners synced_followers synced_non_voting_followers synced_observers pending_syncs leader_uptime
@@ -78,7 +79,7 @@ LEADERS = """
 """.split()
 COUNTERS = """
     commit_count proposal_count snap_count diff_count looking_count connection_rejected connection_drop_count
-    unsuccessful_handshake
+    unsuccessful_handshake early_snapshot_count growth_refused_count
     connection_request_count connection_revalidate_count bytes_received_count response_bytes watch_bytes
     stale_sessions_expired sessionless_connections_expired cnxn_closed_without_zk_server_running
     ttl_node_created_count ttl_node_deleted_count digest_mismatches_count unrecoverable_error_count throttled_ops
@@ -373,6 +374,7 @@ class Measured(Operated):
             wanted = set(GAUGES + COUNTERS)
             wanted.update(f"{key}_disk_{part}_bytes" for key in ("datadir", "logdir") for part in ("free", "total"))
             wanted.update(f"{key}_replaced_data_bytes" for key in ("datadir", "logdir"))
+            wanted.update(f"{key}_space_short" for key in ("disk", "memory"))
             wanted.update(f"{part}_{name}" for name in BASIC + ADVANCED for part in ("avg", "min", "max", "cnt", "sum"))
             wanted.update(f"{part}_{name}" for name in ADVANCED for part in ("p50", "p95", "p99", "p999"))
             if server is self.leader:
