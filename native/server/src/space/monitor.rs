@@ -16,7 +16,7 @@ use crate::support::memory_limit::usable_memory;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::thread::{self, JoinHandle};
+use std::thread;
 use std::time::{Duration, Instant};
 use tracing::{debug, warn};
 use zebu_protocol::disk::names::Compression;
@@ -32,11 +32,10 @@ const SHORT_INTERVAL: Duration = Duration::from_millis(100);
 /// About the memory that a znode needs in addition to its size in a snapshot.
 const ZNODE_OVERHEAD: u64 = 128;
 
-/// A handle to the thread. Dropping it ends the thread.
+/// A handle to the thread. Dropping it ends the thread, but doesn't wait for that: a purge may take long.
 #[derive(Debug)]
 pub struct Monitor {
     space: Arc<Space>,
-    thread: Option<JoinHandle<()>>,
 }
 
 /// The parts of a server that the thread looks at.
@@ -65,8 +64,8 @@ impl Monitor {
             warnings: Warnings::default(),
             findings: Findings::default(),
         };
-        let thread = thread::Builder::new().name("zebu-space".into()).spawn(move || worker.run())?;
-        Ok(Monitor { space, thread: Some(thread) })
+        thread::Builder::new().name("zebu-space".into()).spawn(move || worker.run())?;
+        Ok(Monitor { space })
     }
 }
 
@@ -74,8 +73,6 @@ impl Drop for Monitor {
     fn drop(&mut self) {
         self.space.state.lock().is_stopped = true;
         self.space.changed.notify_all();
-        // A panic there has already been logged.
-        let _ = self.thread.take().map(JoinHandle::join);
     }
 }
 
