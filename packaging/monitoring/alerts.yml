@@ -134,6 +134,32 @@ groups:
         annotations:
           summary: >-
             Less than 5% of the disk of {{ $labels.key }} on {{ $labels.instance }} is free. Make room now.
+      - alert: ZooKeeperLittleRoomForSnapshots
+        expr: |
+          disk_free_bytes{job=~"(zebu|zookeeper).*",key!="logdir"} < ignoring (key) 2 * next_snapshot_bytes
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The disk of {{ $labels.instance }} has room for less than two snapshots. Below 1.5, new data is refused.
+      - alert: ZooKeeperMemoryHigh
+        expr: |
+          process_resident_memory_bytes{job=~"(zebu|zookeeper).*"} / memory_limit_bytes > 0.7
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ $labels.instance }} uses more than 70% of its memory. At 80%, new data is refused.
+      - alert: ZooKeeperGrowthRefused
+        expr: |
+          max_over_time(space_short{job=~"(zebu|zookeeper).*"}[2m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            {{ $labels.instance }} is short of {{ $labels.key }}, so new data is refused. Its log says what to do.
       - alert: ZooKeeperCertificateExpiresSoon
         expr: |
           zebu_certificate_expiry_timestamp_seconds{job=~"(zebu|zookeeper).*"} - time() < 21 * 86400
