@@ -235,7 +235,7 @@ mod tests {
         for length in intact.len()..whole.len() {
             for rest in [&b""[..], &[0; 4096], b"\xff\ncrc32 00000000\n"] {
                 std::fs::write(&file.path, [&whole[..length], rest].concat()).unwrap();
-                assert_eq!(read(&file.path).unwrap(), [before.clone()], "cut at {length}");
+                assert_eq!(read(&file.path).unwrap(), std::slice::from_ref(&before), "cut at {length}");
             }
         }
 

@@ -1,7 +1,7 @@
 //! Reads whose work can be far more than one turn. They release the tree between their steps.
 
 use super::Connection;
-use super::reading::FoundRead;
+use super::found_read::FoundRead;
 use crate::clients::client_conns::ConnHandle;
 use crate::clients::message_queue::MessageQueue;
 use crate::ports::turn::in_turns;

@@ -1,6 +1,7 @@
 //! Answers reads from the shared tree, after the events of all changes that they show.
 
 use super::Connection;
+use super::found_read::FoundRead;
 use super::long_read::{LongRead, Work};
 use super::steps::ConnectionStep;
 use std::ops::ControlFlow;
@@ -9,28 +10,6 @@ use zebu_protocol::error::ZkError;
 use zebu_protocol::id::Zxid;
 use zebu_protocol::processor::read::{Found, Requester};
 use zebu_protocol::wire::client::{Listing, Outcome, Request, Response, put_reply, reply_frame};
-
-/// A read that is executed, and waits for earlier messages to be sent.
-pub(super) struct FoundRead {
-    xid: i32,
-    request: Request,
-    zxid: Zxid,
-    found: Found,
-    /// Its approximate memory.
-    pub size: usize,
-}
-
-impl FoundRead {
-    pub fn new(xid: i32, request: Request, zxid: Zxid, found: Found) -> FoundRead {
-        let size = match &found {
-            Found::Outcome(outcome) => outcome.as_ref().map_or(0, Response::data_len),
-            Found::Members(members) => size_of_val(members.as_slice()),
-            Found::Paths(paths) => size_of_val(paths.as_slice()),
-            Found::Children(..) => 0,
-        };
-        FoundRead { xid, request, zxid, found, size }
-    }
-}
 
 impl Connection {
     pub(super) fn read(&mut self, xid: i32, mut request: Request) {
