@@ -9,7 +9,7 @@ use zebu_protocol::client_conn::ClientConnEffect;
 use zebu_protocol::error::ZkError;
 use zebu_protocol::id::Zxid;
 use zebu_protocol::processor::read::{Found, Requester};
-use zebu_protocol::wire::client::{Listing, Outcome, Request, Response, put_reply, reply_frame};
+use zebu_protocol::wire::client::{Listing, Outcome, Request, put_reply, reply_frame};
 
 impl Connection {
     pub(super) fn read(&mut self, xid: i32, mut request: Request) {
