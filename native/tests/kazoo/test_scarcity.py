@@ -73,6 +73,16 @@ class Scarcity(EnsembleTest):
         self.assertGreaterEqual(len(list(self.ensemble[1].folder.glob("version-2/snapshot.*"))), 3)
         self.assertEqual(self.ensemble.log_lines("WARN"), [])
 
+    def test_a_fast_writer_is_slowed_down_while_snapshots_make_room(self):
+        client, value = self.begin([100], **AUTOPURGE).client(), os.urandom(500_000)
+        for number in range(28):
+            client.create(f"/{number}", value)
+
+        for _ in range(10):
+            for request in [client.set_async(f"/{number}", value) for number in range(28)]:
+                request.get(timeout=PATIENCE)
+        self.assertNotEqual(self.ensemble[1].monitored()["zk_early_snapshot_count"], "0")
+
     def test_without_autopurge_nothing_is_removed_until_the_operator_purges(self):
         server = self.begin([24])[1]
         client = self.ensemble.client()

@@ -29,6 +29,13 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// The same while writes are refused.
 const SHORT_INTERVAL: Duration = Duration::from_millis(100);
 
+/// The part of the headroom that writes may take until the next measurement.
+const HEADROOM_PARTS: u64 = 4;
+
+/// The same during early snapshots. Each part then takes at least half of [`MAX_WAIT`], so that a fast client is slowed
+/// down before its log takes their room.
+const PACED_HEADROOM_PARTS: u64 = 256;
+
 /// About the memory that a znode needs in addition to its size in a snapshot.
 const ZNODE_OVERHEAD: u64 = 128;
 
@@ -132,8 +139,10 @@ impl Worker {
             state.is_measurement_wanted = false;
             (state.taken, state.taken > state.allowed)
         };
-        if is_awaited {
-            await_disk(backlog);
+        match (is_awaited, self.findings.advice) {
+            (true, SnapshotAdvice::Now) => thread::sleep(MAX_WAIT / 2),
+            (true, _) => await_disk(backlog),
+            (false, _) => {}
         }
 
         let is_serving = (self.watched.is_serving)();
@@ -159,7 +168,8 @@ impl Worker {
         self.findings.advice = if is_serving { volumes::advice(&disks) } else { SnapshotAdvice::WhenDue };
 
         let headroom = disks.iter().map(|one| one.outlook.headroom.unsigned_abs()).fold(memory.headroom, u64::min);
-        self.publish(&before, taken + MIN_ALLOWANCE.max(headroom / 4));
+        let parts = if self.findings.advice == SnapshotAdvice::Now { PACED_HEADROOM_PARTS } else { HEADROOM_PARTS };
+        self.publish(&before, taken + MIN_ALLOWANCE.max(headroom / parts));
 
         let elsewhere = space.in_force().filter(|shortage| shortage.server != *id);
         match (self.findings.shortage(), fullest.filter(|_| self.findings.disk.is_some()), elsewhere) {

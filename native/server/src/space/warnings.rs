@@ -1,5 +1,6 @@
 //! Tells the operator what is short, and what to do.
 
+use super::disk::SnapshotAdvice;
 use super::shortage::{Restriction, Shortage};
 use super::volumes::{Measured, Volumes};
 use crate::store::replaced_files;
@@ -40,7 +41,15 @@ impl Warnings {
     }
 }
 
-pub(super) fn disk(Measured { dir, disk, .. }: &Measured<'_>, volumes: &Volumes) -> String {
+pub(super) fn disk(Measured { dir, disk, outlook }: &Measured<'_>, volumes: &Volumes) -> String {
+    if volumes.purges && outlook.advice == SnapshotAdvice::Now {
+        return format!(
+            "This server is short of disk: it needs the rest of {} for snapshots, after which it purges old logs and \
+             goes on. If this happens often, enlarge the disk",
+            dir.display()
+        );
+    }
+
     let mut remedies = vec!["enlarge the disk or free some space".to_string()];
     if !volumes.purges {
         remedies.push("run `zebu purge ZOO_CFG`, and set autopurge.purgeInterval".into());
