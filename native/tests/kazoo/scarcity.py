@@ -29,15 +29,15 @@ def is_refusing(server: Server) -> bool:
 class Filler:
     """Creates znodes below /fill, and remembers which were acknowledged."""
 
-    def __init__(self, client: KazooClient, size: int, in_flight: int) -> None:
+    def __init__(self, client: KazooClient, size: int, in_flight: int, name: str = "") -> None:
         self.client, self.value, self.in_flight = client, os.urandom(size), in_flight
         self.created: list[str] = []
-        self.tried = 0
+        self.name, self.tried = name, 0
         client.ensure_path("/fill")
 
     def write_some(self) -> bool:
         """Returns whether a write was refused."""
-        paths = [f"/fill/{number}" for number in range(self.tried, self.tried + self.in_flight)]
+        paths = [f"/fill/{self.name}{number}" for number in range(self.tried, self.tried + self.in_flight)]
         self.tried += self.in_flight
         assert self.tried < MAX_WRITES, "no write was refused"
 

@@ -43,6 +43,26 @@ class Scarcity(EnsembleTest):
         ensemble = self.begin([10, 10, 10], snapCount=500, **AUTOPURGE)
         self.fill_and_recover(Filler(ensemble.client(), 1000, 200))
 
+    def test_the_log_keeps_room_to_delete_all_znodes(self):
+        client = self.begin([16], **AUTOPURGE).client()
+        client.create("/state", value := bytes(4000))
+        filler = Filler(client, 0, 200, name="n" * 900)
+        filler.fill()
+        with self.assertRaises(BadArgumentsError):
+            for _ in range(10_000):
+                client.set("/state", value)
+
+        self.assertEqual(zebu("cli", "-s", self.ensemble[1].address, "deleteall", "/fill").returncode, 0)
+        wait_for("writes go on", lambda: not is_refusing(self.ensemble[1]))
+        client.set("/state", value)
+
+    def test_snapshots_on_their_own_disk_always_free_the_log(self):
+        self.ensemble = Ensemble(self._testMethodName, size=1, dataLogDir=lambda one: one.folder / "log", **AUTOPURGE)
+        mount_disk(self, self.ensemble[1].folder / "version-2", 32)
+        mount_disk(self, self.ensemble[1].folder / "log/version-2", 12)
+        self.addCleanup(self.ensemble.close)
+        self.fill_and_recover(Filler(self.ensemble.start().client(), 0, 200, name="n" * 900), rounds=3)
+
     def test_the_smallest_disk_of_a_voter_limits_the_ensemble_until_it_stops(self):
         ensemble = self.begin([32, None, None], **AUTOPURGE)
         filler = Filler(ensemble.client(ensemble[2]), 200_000, 5)

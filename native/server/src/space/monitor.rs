@@ -1,7 +1,7 @@
 //! The thread that measures the disks and the memory, and purges old files.
 
 use super::memory::{MemoryWatch, room_for_clients};
-use super::volumes::{self, Measured, Volumes};
+use super::volumes::{self, Measured, Needs, Volumes};
 use super::warnings::{self, Warnings};
 use super::{Findings, MAX_WAIT, MIN_ALLOWANCE, SnapshotAdvice, Space};
 use crate::clients::memory::Memory;
@@ -38,6 +38,9 @@ const PACED_HEADROOM_PARTS: u64 = 256;
 
 /// About the memory that a znode needs in addition to its size in a snapshot.
 const ZNODE_OVERHEAD: u64 = 128;
+
+/// The log of deleting a znode with a long path. It is never more than the znode takes in a snapshot.
+const LONG_DELETE: u64 = 1 << 10;
 
 /// A handle to the thread. Dropping it ends the thread, but doesn't wait for that: a purge may take long.
 #[derive(Debug)]
@@ -89,7 +92,8 @@ pub fn purge_if_short(dirs: &Dirs, cfg: &StorageCfg) -> Result<(), FileError> {
     let Some((.., newest)) = files::snapshots(&dirs.snapshots)?.pop().filter(|_| volumes.purges) else { return Ok(()) };
 
     let size = newest.metadata().map_err(FileError::new("can't open", &newest))?.len();
-    let is_wanted = volumes.measure(size.max(1), 0)?.iter().any(|one| one.outlook.wants_purge);
+    let is_wanted =
+        volumes.measure(Needs { snapshot: size.max(1), ..Needs::default() })?.iter().any(|one| one.outlook.wants_purge);
     if is_wanted { purge(&dirs.snapshots, &dirs.logs, volumes.retain) } else { Ok(()) }
 }
 
@@ -151,7 +155,8 @@ impl Worker {
             let newest = snapshots.pop().map(|(zxid, _, path)| (zxid, path));
             self.findings.after_snapshot = newest.as_ref().map_or(Zxid::ZERO, |(zxid, _)| *zxid);
             self.findings.snapshot_bytes = self.sizes.next(newest.map(|(_, path)| path), plain_size);
-            self.volumes.measure(self.findings.snapshot_bytes, backlog.bytes() as u64)
+            let (unsynced, deletes) = (backlog.bytes() as u64, plain_size.min(znodes * LONG_DELETE));
+            self.volumes.measure(Needs { snapshot: self.findings.snapshot_bytes, unsynced, deletes })
         });
         // The health check reports a disk that can't be read, and the log's next write ends the server.
         let disks = measured.inspect_err(|error| debug!("{error}; assuming that there is room")).unwrap_or_default();

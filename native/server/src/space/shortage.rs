@@ -6,15 +6,17 @@ use zebu_protocol::id::ServerId;
 /// Writes with at most this many bytes of data are small.
 const SMALL_WRITE: usize = 4 << 10;
 
-/// The writes that are refused. Each kind includes those before it. Deletes and sessions are never refused.
+/// The writes that are refused. Each kind includes those before it. Sessions are never refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Restriction {
     /// New znodes and longer data.
     Growth = 1,
     /// Also large updates, whose log would take the room of the next snapshot.
     LargeUpdates = 2,
-    /// All updates that don't make the data shorter. The log is close to its reserve.
+    /// All updates that don't make the data shorter. The log needs the rest for deletes.
     Updates = 3,
+    /// Also deletes. The log is using up its reserve, and no snapshot fits.
+    AllWrites = 4,
 }
 
 impl Restriction {
@@ -24,6 +26,7 @@ impl Restriction {
             Restriction::Growth => new <= old,
             Restriction::LargeUpdates => new <= old && new <= SMALL_WRITE,
             Restriction::Updates => new < old && new <= SMALL_WRITE,
+            Restriction::AllWrites => false,
         }
     }
 
@@ -33,6 +36,7 @@ impl Restriction {
             Restriction::Growth => "new znodes and longer data",
             Restriction::LargeUpdates => "new znodes, longer data and updates above 4 KiB",
             Restriction::Updates => "new znodes and updates",
+            Restriction::AllWrites => "all writes",
         }
     }
 }
@@ -65,6 +69,7 @@ impl Shortage {
             1 => Restriction::Growth,
             2 => Restriction::LargeUpdates,
             3 => Restriction::Updates,
+            4 => Restriction::AllWrites,
             _ => return None,
         };
         let resource = match code >> 8 & 0xff {
@@ -83,7 +88,9 @@ mod tests {
     #[test]
     fn a_shortage_reaches_another_server_unchanged() {
         assert_eq!(Shortage::decode(Shortage::encode(None)), None);
-        for restriction in [Restriction::Growth, Restriction::LargeUpdates, Restriction::Updates] {
+        for restriction in
+            [Restriction::Growth, Restriction::LargeUpdates, Restriction::Updates, Restriction::AllWrites]
+        {
             for (resource, server) in [(Resource::Disk, ServerId(0)), (Resource::Memory, ServerId(255))] {
                 let shortage = Some(Shortage { restriction, resource, server });
                 assert_eq!(Shortage::decode(Shortage::encode(shortage)), shortage);

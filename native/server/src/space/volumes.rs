@@ -42,6 +42,17 @@ pub(super) struct Volumes {
     pub purges: bool,
 }
 
+/// What is about to need space, in bytes.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Needs {
+    /// The next snapshot.
+    pub snapshot: u64,
+    /// The records that are not in the log yet.
+    pub unsynced: u64,
+    /// The log of deleting all znodes.
+    pub deletes: u64,
+}
+
 /// One disk at one moment.
 #[derive(Debug)]
 pub(super) struct Measured<'a> {
@@ -51,20 +62,21 @@ pub(super) struct Measured<'a> {
 }
 
 impl Volumes {
-    /// Measures each disk, that of the snapshots first. `snapshot` is the size of the next one, and `unsynced` that of the
-    /// records that are not in the log yet.
-    pub fn measure(&self, snapshot: u64, unsynced: u64) -> Result<Vec<Measured<'_>>, FileError> {
+    /// Measures each disk, that of the snapshots first.
+    pub fn measure(&self, needs: Needs) -> Result<Vec<Measured<'_>>, FileError> {
         let device = |dir: &Path| id_at(dir).map(|id| id.device).map_err(FileError::new("can't open", dir));
         let places = if device(&self.snapshot_dir)? == device(&self.log_dir)? {
-            vec![(&self.snapshot_dir, snapshot, true)]
+            vec![(&self.snapshot_dir, needs, true)]
         } else {
-            vec![(&self.snapshot_dir, snapshot, false), (&self.log_dir, 0, true)]
+            vec![
+                (&self.snapshot_dir, Needs { snapshot: needs.snapshot, ..Needs::default() }, false),
+                (&self.log_dir, Needs { unsynced: needs.unsynced, ..Needs::default() }, true),
+            ]
         };
 
         let mut measured = Vec::new();
-        for (dir, snapshot, has_logs) in places {
-            let mut disk = self.measure_disk(dir, snapshot, has_logs)?;
-            disk.free -= if has_logs { signed(unsynced) } else { 0 };
+        for (dir, needs, has_logs) in places {
+            let disk = self.measure_disk(dir, needs, has_logs)?;
             if disk.total > 0 {
                 measured.push(Measured { dir, outlook: disk.outlook(self.purges), disk });
             }
@@ -72,15 +84,16 @@ impl Volumes {
         Ok(measured)
     }
 
-    fn measure_disk(&self, dir: &Path, snapshot: u64, has_logs: bool) -> Result<Disk, FileError> {
+    fn measure_disk(&self, dir: &Path, needs: Needs, has_logs: bool) -> Result<Disk, FileError> {
         let failed = || FileError::new("can't measure the free space of", dir);
         let total = total_space(dir).map_err(failed())?;
         let mut disk = Disk {
             total: signed(total),
-            free: signed(free_space(dir).map_err(failed())?),
+            free: signed(free_space(dir).map_err(failed())?) - signed(needs.unsynced),
             reserve: signed(reserve_of(total)),
-            snapshot: signed(snapshot),
+            snapshot: signed(needs.snapshot),
             has_logs,
+            deletes: signed(needs.deletes),
             retain: self.retain,
             ..Disk::default()
         };

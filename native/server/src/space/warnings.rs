@@ -26,8 +26,9 @@ impl Warnings {
     pub fn short(&mut self, restriction: Restriction, why: impl FnOnce() -> String) {
         if self.warned_at.is_none_or(|at| at.elapsed() >= INTERVAL) {
             (self.warned_at, self.is_open) = (Some(Instant::now()), true);
+            let allowed = if restriction == Restriction::AllWrites { "reads" } else { "reads, deletes" };
             warn!(
-                "refusing {} with the error BadArguments; reads, deletes and sessions go on. {}",
+                "refusing {} with the error BadArguments; {allowed} and sessions go on. {}",
                 restriction.description(),
                 why()
             );
@@ -60,7 +61,7 @@ pub(super) fn disk(Measured { dir, disk, outlook }: &Measured<'_>, volumes: &Vol
     if let Ok(replaced @ 1..) = replaced_files::size(dir).map(|bytes| bytes >> 20) {
         remedies.push(format!("remove {replaced} MiB of replaced data with `zebu purge --replaced ZOO_CFG`"));
     }
-    if volumes.purges && disk.snapshot > disk.reserve {
+    if volumes.purges && disk.snapshot > disk.reserve && outlook.restriction < Some(Restriction::AllWrites) {
         remedies.push(DELETE.into());
     }
 

@@ -29,6 +29,11 @@ struct Rule<'a> {
 impl Rule<'_> {
     fn forbids(&self, request: &Request) -> bool {
         match request {
+            Request::Create { .. } | Request::CreateTtl { .. } | Request::SetAcl { .. } | Request::Delete { .. }
+                if self.restriction == Restriction::AllWrites =>
+            {
+                true
+            }
             Request::Create { path, data, acl, flags, .. } | Request::CreateTtl { path, data, acl, flags, .. } => {
                 let is_sequential = CreateMode::from_flags(*flags).is_some_and(CreateMode::is_sequential);
                 is_sequential || self.forbids_create(path, data.as_ref()) || self.forbids_acl(acl)

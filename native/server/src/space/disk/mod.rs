@@ -40,6 +40,8 @@ pub(super) struct Disk {
     /// The size of the next snapshot; 0 if it goes to another disk.
     pub snapshot: i64,
     pub has_logs: bool,
+    /// The log of deleting all znodes; 0 unless this disk has both snapshots and logs.
+    pub deletes: i64,
     /// How many snapshots a purge keeps.
     pub retain: usize,
     /// All snapshots and logs in ascending order, with the space that their removal frees on this disk.
@@ -73,9 +75,21 @@ impl Disk {
         self.free > steps * self.snapshot + self.floor() + MAX_CUSHION
     }
 
-    /// The free space that growth needs. After half of the data is deleted, three snapshots then fit.
+    /// The free space that growth needs.
     pub fn room_for_growth(&self) -> i64 {
-        self.snapshot + self.snapshot / 2 + self.floor()
+        if self.has_logs {
+            // After half of the data is deleted, three snapshots fit.
+            return (self.snapshot * 3 / 2).max(self.room_for_deletes() * 5 / 4) + self.floor();
+        }
+
+        // The log's disk may be small, so snapshots must never have to wait.
+        let kept: i64 = self.snapshots.iter().rev().take(3).map(|(_, bytes)| bytes).sum();
+        (3 * self.snapshot - kept).max(0) + self.snapshot + self.floor()
+    }
+
+    /// Deletes are the way out of a shortage, so their log must fit. With room for three snapshots, it can be purged.
+    fn room_for_deletes(&self) -> i64 {
+        self.deletes.min(3 * self.snapshot)
     }
 
     /// Below this, only deletes and sessions are logged. A small snapshot still fits above the reserve.
@@ -90,11 +104,14 @@ impl Disk {
         let relief = plan.filter(|_| purges);
 
         // How far the disk is from each restriction.
+        let reachable = relief.map_or(purged, |plan| purged.max(plan.free));
         let margins = [
+            (Restriction::AllWrites, self.free - self.reserve / 2),
+            (Restriction::Updates, reachable - self.floor() - self.room_for_deletes()),
             (Restriction::Updates, self.free - self.floor()),
             (Restriction::Updates, relief.map_or(i64::MAX, |plan| plan.lowest - self.floor())),
             (Restriction::LargeUpdates, purged - self.snapshot - self.floor()),
-            (Restriction::Growth, relief.map_or(purged, |plan| purged.max(plan.free)) - self.room_for_growth()),
+            (Restriction::Growth, reachable - self.room_for_growth()),
         ];
         let margins = margins.into_iter().filter(|(kind, _)| self.has_logs || *kind == Restriction::Growth);
 
@@ -143,7 +160,7 @@ impl Disk {
 
     fn would_snapshot_harm(&self, purged: i64) -> bool {
         let after = self.free + self.freed_after(1).0 - self.snapshot;
-        after < self.room_for_growth() && after < purged - self.reserve / 2
+        self.has_logs && after < self.room_for_growth() && after < purged - self.reserve / 2
     }
 
     /// What purges free up to the one after this many new snapshots: in all, and of that in logs.

@@ -16,7 +16,8 @@ impl Model {
         let total = total_mib * MIB;
         let reserve = crate::space::volumes::reserve_of(total.unsigned_abs()) as i64;
         let (snapshots, logs) = (vec![(Zxid(0), 0)], vec![(Zxid(1), 0)]);
-        let disk = Disk { total, free: total, reserve, snapshot: 1000, has_logs: true, retain, snapshots, logs };
+        let disk =
+            Disk { total, free: total, reserve, snapshot: 1000, has_logs: true, deletes: 0, retain, snapshots, logs };
         Model { disk, zxid: 0, since_snapshot: 0, early_snapshots: 0 }
     }
 
