@@ -90,6 +90,12 @@ class DiskSpace(EnsembleTest):
             self.assertEqual([file.name[:4] for file in kept.iterdir()], ["log."])
             self.assertTrue(has_logged(kept, f"dropped{writes}"))
 
+    def test_a_new_member_without_a_leader_misses_no_files(self):
+        self.begin(3)
+        self.ensemble[1].start()
+        checkup = wait_for("it answers", lambda: self.ensemble[1].four_letters("hlth"))
+        self.assertNotIn("lacks_files", checkup)
+
     def test_a_server_on_a_full_disk_purges_before_it_writes(self):
         self.begin(1, snapCount=20)
         server, disk = self.ensemble[1], self.ensemble[1].folder / "version-2"

@@ -51,6 +51,8 @@ struct State {
     /// The first transaction of each log file.
     logs: BTreeSet<Zxid>,
     open_log: Option<(Zxid, FileId)>,
+    /// The epoch files that exist. A new member has none until it joins a leader.
+    epoch_files: Vec<PathBuf>,
     log_synced_at: Option<Instant>,
     last_sync: Option<Duration>,
     /// The longest sync that the journal has not taken yet.
@@ -82,6 +84,16 @@ impl DiskCheck {
         let mut state = self.state.lock();
         (state.logs, state.open_log) = (logs, None);
         Ok(())
+    }
+
+    /// To be called at the start, and after an epoch file was written.
+    pub(super) fn list_epoch_files(&self) {
+        let all = [epochs::ACCEPTED, epochs::CURRENT].map(|name| self.snapshot_dir.join(name));
+        let mut known = self.state.lock().epoch_files.clone();
+        let new: Vec<_> =
+            all.into_iter().filter(|file| self.has_epochs && !known.contains(file) && file.exists()).collect();
+        known.extend(new);
+        self.state.lock().epoch_files = known;
     }
 
     /// Records have reached the disk. `open_log` is the first transaction of the file that takes the next ones.
@@ -144,9 +156,7 @@ impl DiskCheck {
 
     fn find_files(&self, snapshot: Option<Zxid>) -> Result<(), Problem> {
         let mut needed = vec![self.snapshot_dir.join(dir_marker::NAME), self.log_dir.join(dir_marker::NAME)];
-        if self.has_epochs {
-            needed.extend([epochs::ACCEPTED, epochs::CURRENT].map(|name| self.snapshot_dir.join(name)));
-        }
+        needed.extend_from_slice(&self.state.lock().epoch_files);
         needed.iter().try_for_each(|path| require(path))?;
 
         let newest = files::snapshots(&self.snapshot_dir)?.pop().map(|(zxid, ..)| zxid);
