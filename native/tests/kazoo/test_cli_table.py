@@ -336,6 +336,18 @@ def test_members_are_shown_and_changed(own, tmp_path):
         assert sh.good(*words, "-s").endswith(b"numChildren = 0\n")
 
 
+@pytest.mark.parametrize("value", ["-h", "--help", "--version"])
+def test_a_value_like_an_option_is_stored_or_fails(sh, value):
+    sh.good("create", "/value", "old")
+    assert sh.run("set", "/value", value).returncode == 1
+    sh.good("set", "/value", "--", value)
+    assert sh.good("get", "/value").strip() == value
+
+
+def test_no_event_follows_exact_data(sh):
+    assert sh.run("get", "-w", "/", "-o", "-").returncode == 1
+
+
 @covers("help; history; redo; quit; sync; version; --help; --version")
 def test_commands_of_the_shell_itself(sh):
     lines = sh.script("sync /", "redo 0", "history", "quit", "delete /a/b")

@@ -33,8 +33,8 @@ impl Session {
         if parsed.has("-o") && (parsed.has("-b") || parsed.has("-x")) {
             return Err(wrong("-o writes the data as it is, so it can't be combined with -b or -x"));
         }
-        if parsed.value("-o") == Some(STANDARD_STREAM) && parsed.has("-s") {
-            return Err(wrong("-o - prints only the data, so it can't be combined with -s"));
+        if parsed.value("-o").is_some_and(is_standard_output) && (parsed.has("-s") || parsed.has("-w")) {
+            return Err(wrong("-o - prints only the data, so it can't be combined with -s or -w"));
         }
 
         let (data, stat) = self.get(path, parsed.has("-w")).await?;
@@ -120,6 +120,16 @@ impl Session {
         }
         Ok(())
     }
+}
+
+/// Whether a file name stands for standard input.
+pub fn is_standard_input(name: &str) -> bool {
+    [STANDARD_STREAM, "/dev/stdin", "/dev/fd/0"].contains(&name)
+}
+
+/// Whether a file name stands for standard output.
+pub fn is_standard_output(name: &str) -> bool {
+    [STANDARD_STREAM, "/dev/stdout", "/dev/fd/1"].contains(&name)
 }
 
 /// The kind of the new znode, and its TTL.

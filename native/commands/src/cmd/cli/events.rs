@@ -45,7 +45,15 @@ pub struct EventPrinter {
 impl EventPrinter {
     pub fn start(events: Events, json: bool) -> io::Result<EventPrinter> {
         let ((orders, queue), (progress, printed)) = (mpsc::unbounded_channel(), watch::channel(Printed::Nothing));
-        let printer = Printer { events, json, is_enabled: true, reports_session: false, above_prompt: None, progress };
+        let printer = Printer {
+            events,
+            json,
+            is_enabled: true,
+            reports_session: false,
+            above_prompt: None,
+            last_of_session: None,
+            progress,
+        };
 
         let runtime = runtime::Handle::current();
         thread::Builder::new().name("zebu-events".into()).spawn(move || runtime.block_on(printer.run(queue)))?;
@@ -71,6 +79,8 @@ struct Printer {
     is_enabled: bool,
     reports_session: bool,
     above_prompt: Option<AbovePrompt>,
+    /// The last event about the session. Each failed attempt to connect repeats it.
+    last_of_session: Option<String>,
     progress: watch::Sender<Printed>,
 }
 
@@ -107,6 +117,10 @@ impl Printer {
         let Incoming::Event(event) = incoming else { return };
         let text = if self.json { show::event_json(&event).map(|json| json.to_string()) } else { show::event(&event) };
         let Some(text) = text.filter(|_| self.is_enabled) else { return };
+        let is_of_session = !matches!(event, ClientEvent::Watch { .. });
+        if is_of_session && self.last_of_session.replace(text.clone()).as_ref() == Some(&text) {
+            return;
+        }
 
         match (&mut self.above_prompt, event) {
             (Some(above_prompt), _) => above_prompt(format!("{}\n", for_stdout(&text))),

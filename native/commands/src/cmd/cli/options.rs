@@ -74,7 +74,7 @@ fn take_options(cli: &clap::Command, command: &Command, mut rest: &[String], opt
     while let Some(word) = rest.first() {
         let own = command.flag(word);
         let may_be_option = match word.as_str() {
-            "--help" => false,
+            "--help" | "--version" => false,
             "-s" => true,
             // `setAcl -r` must not pass as `setAcl` without -R.
             "-r" => command.flag("-R").is_none(),

@@ -89,7 +89,8 @@ pub fn parse(words: &[Word]) -> Result<Option<Parsed>, UsageError> {
             args.push(word.text.clone());
         } else if word.text == "--" {
             flags_end = true;
-        } else if matches!(word.text.as_str(), "-?" | "-h" | "--help") {
+        } else if args.is_empty() && matches!(word.text.as_str(), "-?" | "-h" | "--help") {
+            // After the path it may be a value, and a script must not take the help for a success.
             return parse(&["help", command.text()].map(|text| Word { text: text.into(), quoted: true }));
         } else if let Some(flag) = command.flag(&word.text) {
             let value = match flag.value {

@@ -1,6 +1,6 @@
 //! The shell: it runs command lines, prints their results, and has the commands that need no server.
 
-use super::data::STANDARD_STREAM;
+use super::data::{STANDARD_STREAM, is_standard_input, is_standard_output};
 use super::events::{EventPrinter, Order, Printed};
 use super::failure::Failure;
 use super::output::{Output, Text};
@@ -146,6 +146,11 @@ impl Shell {
         let result = self.nested(words, 0).await;
         if let Some(watch) = self.last_watch.filter(|_| !print::has_failed()) {
             self.wait_for_events(watch).await?;
+            // It has waited for a missing znode, which now exists.
+            if words.first().and_then(|word| table::find(&word.text)).is_some_and(|command| command.name == Name::Stat)
+            {
+                return Ok(true);
+            }
         }
         Ok(matches!(result, LineResult::Done | LineResult::Quit))
     }
@@ -222,10 +227,10 @@ impl Shell {
     }
 
     async fn ask(&mut self, parsed: &Parsed) -> Result<Output, Failure> {
-        if parsed.value("-f") == Some(STANDARD_STREAM) && !self.settings.is_single {
+        if parsed.value("-f").is_some_and(is_standard_input) && !self.settings.is_single {
             return Err(wrong("-f - works only for a single command, since standard input has the commands here"));
         }
-        if parsed.value("-o") == Some(STANDARD_STREAM) && self.settings.json {
+        if parsed.value("-o").is_some_and(is_standard_output) && self.settings.json {
             return Err(wrong("-o - prints only the data, so it can't be combined with --json"));
         }
         if parsed.named("data") == Some(STANDARD_STREAM) && self.settings.is_single && !self.settings.json {
