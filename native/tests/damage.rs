@@ -560,6 +560,12 @@ fn a_disk_that_is_full_in_the_middle_of_a_record_loses_nothing() {
     // Without preallocation a record is written as far as there is room.
     let mut ensemble = Ensemble::new(3, "preAllocSize=0\n");
     let hurt = 2;
+    // For a voter without room, the leader would refuse the writes.
+    let line_end = format!(":{}\n", ensemble.servers[hurt].election_port);
+    for file in ensemble.servers.iter().map(|server| server.dir.join("zoo.cfg")) {
+        let text = fs::read_to_string(&file).expect("read");
+        fs::write(file, text.replace(&line_end, &line_end.replace('\n', ":observer\n"))).expect("written");
+    }
     let Some(small) = Small::mount(ensemble.servers[hurt].dir.join("version-2"), "400k") else { return };
     ensemble.start();
     let through = &ensemble.servers[0];

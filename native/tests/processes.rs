@@ -108,7 +108,7 @@ fn frames_are_limited_and_pipelined_requests_stay_in_order() {
     let mut client = server.client();
     assert!(matches!(client.create("/fits", &"x".repeat(1900)), Some(Ok(_))));
     assert_eq!(client.create("/too-long", &"x".repeat(2100)), None, "the connection ends");
-    server.wait_for_log("(jute.maxbuffer)");
+    server.wait_for_log("raise jute.maxbuffer");
 
     let mut client = server.client();
     let set = |n: i32| Request::SetData { path: "/fits".into(), data: Some(n.to_string().into()), version: n };

@@ -339,13 +339,13 @@ def test_members_are_shown_and_changed(own, tmp_path):
 @pytest.mark.parametrize("value", ["-h", "--help", "--version"])
 def test_a_value_like_an_option_is_stored_or_fails(sh, value):
     sh.good("create", "/value", "old")
-    assert sh.run("set", "/value", value).returncode == 1
+    assert "unknown flag" in sh.bad("set", "/value", value)
     sh.good("set", "/value", "--", value)
-    assert sh.good("get", "/value").strip() == value
+    assert sh.good("get", "/value").decode().strip() == value
 
 
 def test_no_event_follows_exact_data(sh):
-    assert sh.run("get", "-w", "/", "-o", "-").returncode == 1
+    assert "prints only the data" in sh.bad("get", "-w", "/", "-o", "-")
 
 
 @covers("help; history; redo; quit; sync; version; --help; --version")
