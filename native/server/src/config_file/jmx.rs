@@ -17,7 +17,7 @@ pub fn of_option(option: &str) -> Option<&'static str> {
         // This one only hides the beans of Log4j.
         Some(name) if name.ends_with("jmx.log4j.disable") => false,
         Some(name) => name.starts_with("com.sun.management.") || name.starts_with("java.rmi.") || names_jmx(name),
-        None => is_agent && names_jmx(option),
+        None => option == "-XX:+ManagementServer" || (is_agent && names_jmx(option)),
     };
     is_jmx.then_some(JMX).or(is_agent.then_some(AGENT))
 }

@@ -304,6 +304,7 @@ fn each_way_to_monitor_with_java_is_ignored_and_names_its_replacement() {
         ("JVMFLAGS", "-Dcom.sun.management.jmxremote -Dcom.sun.management.jmxremote.port=9010", 2),
         ("JVMFLAGS", "-Dcom.sun.management.config.file=/etc/management.properties", 1),
         ("JVMFLAGS", "-Djava.rmi.server.hostname=zk1", 1),
+        ("JVMFLAGS", "-XX:+ManagementServer", 1),
         ("JMXPORT", "9010", 1),
         ("JMXHOSTNAME", "zk1", 1),
         ("JMXAUTH", "false", 1),
