@@ -7,7 +7,7 @@ use super::shortage::Restriction;
 use zebu_protocol::id::Zxid;
 
 /// The most snapshots that a plan looks ahead.
-const MAX_STEPS: usize = 64;
+const MAX_STEPS: usize = 256;
 
 /// The most that the log may grow between the first early snapshot and the last one.
 const MAX_CUSHION: i64 = 1 << 30;
@@ -100,7 +100,7 @@ impl Disk {
     /// `purges` says whether the server purges by itself. Otherwise it counts on `zebu purge` for as long as it can.
     pub fn outlook(&self, purges: bool) -> Outlook {
         let purged = self.free + self.freed_after(0).0;
-        let plan = self.best_plan().filter(|plan| self.is_worthwhile(plan, purged));
+        let plan = self.best_plan(purged);
         let relief = plan.filter(|_| purges);
 
         // How far the disk is from each restriction.
@@ -133,8 +133,8 @@ impl Disk {
         }
     }
 
-    /// The plan that ends with the most free space, among those that leave the reserve alone.
-    fn best_plan(&self) -> Option<Plan> {
+    /// The plan that ends with the most free space, among those that are worthwhile and leave the reserve alone.
+    fn best_plan(&self, purged: i64) -> Option<Plan> {
         let (mut best, mut lowest) = (None::<Plan>, i64::MAX);
         for step in 1..=self.retain.min(MAX_STEPS) + 1 {
             let written = step as i64 * self.snapshot;
@@ -145,7 +145,9 @@ impl Disk {
 
             let (freed, freed_logs) = self.freed_after(step);
             let plan = Plan { free: self.free + freed - written, lowest, freed_logs };
-            best = best.filter(|best| best.free >= plan.free).or(Some(plan));
+            if best.is_none_or(|best| best.free < plan.free) && self.is_worthwhile(&plan, purged) {
+                best = Some(plan);
+            }
         }
         best
     }
@@ -154,7 +156,7 @@ impl Disk {
         let least_gain = self.reserve.max(self.snapshot / 8);
         // A server with few snapshots gains nothing at first. But its log would grow until they no longer fit.
         let stale_logs = plan.freed_logs - self.freed_after(0).1;
-        let renews_log = stale_logs >= least_gain.max(2 * self.snapshot) && plan.free >= self.room_for_growth();
+        let renews_log = stale_logs >= least_gain.max(self.snapshot * 3 / 2) && plan.free >= self.room_for_growth();
         plan.free >= purged + least_gain || renews_log
     }
 

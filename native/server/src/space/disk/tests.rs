@@ -142,3 +142,12 @@ fn without_autopurge_writes_go_on_until_the_log_is_near_its_reserve() {
     assert_eq!(restriction(3 * disk.reserve), None);
     assert_eq!(restriction(disk.reserve), Some(Restriction::Updates));
 }
+
+#[test]
+fn the_disk_that_the_manual_asks_for_is_enough() {
+    for retain in [3, 5, 10, 20, 50] {
+        let mut model = Model::new(100 * (retain as i64 + 3), retain);
+        assert!((0..96).all(|_| model.write(MIB, MIB)), "{retain} snapshots");
+        assert!((0..1500).all(|_| model.write(2 * MIB, 0)), "{retain} snapshots");
+    }
+}
