@@ -11,9 +11,9 @@ const SMALL_WRITE: usize = 4 << 10;
 pub enum Restriction {
     /// New znodes and longer data.
     Growth = 1,
-    /// Also large updates, whose log would take the room of the next snapshot.
+    /// Also large updates.
     LargeUpdates = 2,
-    /// All updates that don't make the data shorter. The log needs the rest for deletes.
+    /// All updates that don't make the data shorter. The rest of the disk is needed for snapshots or deletes.
     Updates = 3,
     /// Also deletes. The log is using up its reserve, and no snapshot fits.
     AllWrites = 4,

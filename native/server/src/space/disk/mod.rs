@@ -105,7 +105,11 @@ impl Disk {
 
         // How far the disk is from each restriction.
         let reachable = relief.map_or(purged, |plan| purged.max(plan.free));
+        let above_snapshots = reachable - self.snapshot * 5 / 4 - self.floor();
+        // If other files have taken the room of a snapshot, refusing small updates would not bring it back.
+        let has_lost_room = self.free < self.snapshot * 7 / 8 + self.reserve;
         let margins = [
+            (if has_lost_room { Restriction::LargeUpdates } else { Restriction::Updates }, above_snapshots),
             (Restriction::AllWrites, self.free - self.reserve / 2),
             (Restriction::Updates, reachable - self.floor() - self.room_for_deletes()),
             (Restriction::Updates, self.free - self.floor()),

@@ -118,11 +118,18 @@ fn growth_is_refused_and_goes_on_after_half_is_deleted() {
 fn updates_of_too_much_data_are_refused_until_most_is_deleted() {
     let mut model = Model::new(300, 3);
     let data = model.fill();
-    while model.write(MIB, 0) {}
-    assert!(model.write(100, 0), "small updates go on");
+    assert!(model.write(MIB, 0), "updates go on at first");
+    while model.write(MIB, 0) || model.write(4000, 0) {}
 
-    model.disk.snapshot = data / 4;
+    model.disk.snapshot = data / 3;
     assert!((0..2000).all(|_| model.write(MIB, 0)));
+}
+
+#[test]
+fn small_updates_go_on_if_other_files_have_taken_the_room_of_a_snapshot() {
+    let mut model = Model::new(300, 3);
+    model.disk.free = model.fill() / 2;
+    assert!(model.write(100, 0) && !model.write(MIB, 0));
 }
 
 #[test]
