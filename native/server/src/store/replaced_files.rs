@@ -219,10 +219,14 @@ pub fn remove(folder: &Path) -> Result<(), FileError> {
     fs::remove_dir_all(folder).map_err(FileError::new("can't remove", folder))
 }
 
+/// Whether a folder is one of the [`folders`], by its name.
+pub fn is_set_aside(folder: &Path) -> bool {
+    folder.file_name().is_some_and(|name| name.to_string_lossy().starts_with(PREFIX))
+}
+
 /// Whether a folder has the proposals that a leader has dropped, without the data that they would have changed.
 pub fn has_only_proposals(folder: &Path) -> bool {
-    let is_set_aside = folder.file_name().is_some_and(|name| name.to_string_lossy().starts_with(PREFIX));
-    is_set_aside
+    is_set_aside(folder)
         && files::listing(folder).is_ok_and(|files| matches!(&files[..], [(name, _)] if name.starts_with("log.")))
 }
 

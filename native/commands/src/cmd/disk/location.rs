@@ -5,8 +5,8 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use zebu_protocol::disk::names;
 use zebu_server::config_file::{ConfigError, DataDirs, properties};
-use zebu_server::store::dir_marker;
 use zebu_server::store::inspect::{Folders, NoData};
+use zebu_server::store::{dir_marker, replaced_files};
 use zebu_server::support::files::{self, FileError};
 
 /// A larger file is not taken for a configuration by its content.
@@ -42,6 +42,11 @@ pub enum LocationError {
          which lacks the last transactions", .0.display()
     )]
     LogsElsewhere(PathBuf),
+    #[error(
+        "{} doesn't have the logs that were set aside with it; give the directory of the same name in dataLogDir with \
+         --log-dir", .0.display()
+    )]
+    ReplacedLogsElsewhere(PathBuf),
     #[error(
         "{} doesn't have this server's snapshots, since it is a dataLogDir; give the zoo.cfg, or the dataDir and \
          --log-dir", .0.display()
@@ -89,7 +94,9 @@ impl Location {
             return Err(LocationError::SnapshotsElsewhere(snapshots.clone()));
         }
         if dir_marker::has_logs_elsewhere(snapshots, logs)? {
-            return Err(LocationError::LogsElsewhere(logs.clone()));
+            let is_replaced = replaced_files::is_set_aside(snapshots);
+            let error = if is_replaced { LocationError::ReplacedLogsElsewhere } else { LocationError::LogsElsewhere };
+            return Err(error(logs.clone()));
         }
         Ok(())
     }
