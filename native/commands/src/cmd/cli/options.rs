@@ -107,7 +107,7 @@ fn take_server(line: &mut Vec<String>) -> Option<Found> {
     let mut without = line.clone();
     let words: Vec<String> = without.drain(at..at + 2).collect();
     if is_valid(line) {
-        if is_valid(&without) && words[1].contains(':') {
+        if words[1].contains([':', ',', '.']) || words[1] == "localhost" {
             say_error!("-s is a flag of {0} here, and {1} is data; for a server, write -s {1} {0}", line[0], words[1]);
         }
         return None;
