@@ -3,6 +3,8 @@
 //! The system ends a process by its resident memory. But that doesn't fall when scattered znodes are deleted, although new
 //! ones would fit into their place. So the data may grow back to the size with which it has first reached the mark.
 
+use zebu_protocol::id::Zxid;
+
 /// The share of the limit, in percent, at which the data stops growing.
 const MARK: u64 = 80;
 
@@ -23,6 +25,8 @@ pub(super) fn room_for_clients(resident: u64, clients: u64, limit: u64) -> u64 {
 pub(super) struct MemoryWatch {
     /// While the resident memory is above the mark: the size of the data when it got there.
     largest_data: Option<u64>,
+    /// The newest snapshot, and the largest size of the data since then.
+    peak: (Zxid, u64),
 }
 
 /// What the memory allows.
@@ -45,11 +49,33 @@ impl MemoryWatch {
             headroom: last_mark.saturating_sub(resident),
         }
     }
+
+    /// A restart closes the gaps that deletes have left, but only if it doesn't replay them from the log.
+    pub fn wants_snapshot(&mut self, newest: Zxid, data: u64) -> bool {
+        let (known, peak) = self.peak;
+        self.peak = (newest, if known == newest { peak.max(data) } else { data });
+        self.largest_data.is_some() && data < self.peak.1 / 4 * 3
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_snapshot_follows_deletes_that_have_freed_no_memory() {
+        let mut watch = MemoryWatch::default();
+        for (resident, newest, data, expected) in [
+            (700, 0, 600, false),
+            (700, 0, 100, false),
+            (800, 0, 150, true),
+            (800, 9, 150, false),
+            (800, 9, 140, false),
+        ] {
+            watch.outlook(resident, 1000, Some(data));
+            assert_eq!(watch.wants_snapshot(Zxid(newest), data), expected, "{resident}, {newest}, {data}");
+        }
+    }
 
     #[test]
     fn deletes_make_room_even_if_the_resident_memory_stays() {

@@ -149,7 +149,7 @@ impl Space {
         out.counter(
             "early_snapshot_count",
             state.early_snapshots,
-            "Snapshots that were made early, so that old logs can be purged from a disk that is filling up.",
+            "Snapshots that were made early, because the disk or the memory is getting short.",
         );
         out.gauge(
             "next_snapshot_bytes",

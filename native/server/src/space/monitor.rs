@@ -161,7 +161,8 @@ impl Worker {
         // The health check reports a disk that can't be read, and the log's next write ends the server.
         let disks = measured.inspect_err(|error| debug!("{error}; assuming that there is room")).unwrap_or_default();
         let (resident, limit) = (resident_bytes().unwrap_or(0) as u64, usable_memory() as u64);
-        let memory = self.memory.outlook(resident, limit, is_serving.then_some(plain_size + znodes * ZNODE_OVERHEAD));
+        let data = plain_size + znodes * ZNODE_OVERHEAD;
+        let memory = self.memory.outlook(resident, limit, is_serving.then_some(data));
         let room = room_for_clients(resident, client_memory.used() as u64, limit);
         client_memory.set_room(usize::try_from(room).unwrap_or(usize::MAX));
 
@@ -170,7 +171,13 @@ impl Worker {
         self.findings.number += 1;
         self.findings.disk = fullest.and_then(|one| one.outlook.restriction);
         self.findings.is_memory_short = memory.is_short;
-        self.findings.advice = if is_serving { volumes::advice(&disks) } else { SnapshotAdvice::WhenDue };
+        self.findings.advice = match volumes::advice(&disks) {
+            _ if !is_serving => SnapshotAdvice::WhenDue,
+            SnapshotAdvice::WhenDue if self.memory.wants_snapshot(self.findings.after_snapshot, data) => {
+                SnapshotAdvice::Now
+            }
+            advice => advice,
+        };
 
         let headroom = disks.iter().map(|one| one.outlook.headroom.unsigned_abs()).fold(memory.headroom, u64::min);
         let parts = if self.findings.advice == SnapshotAdvice::Now { PACED_HEADROOM_PARTS } else { HEADROOM_PARTS };

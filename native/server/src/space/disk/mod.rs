@@ -21,7 +21,7 @@ pub enum SnapshotAdvice {
     /// Make it when it is due.
     #[default]
     WhenDue,
-    /// Make it now, so that old logs can be purged.
+    /// Make it now, so that the old log is no longer needed.
     Now,
     /// It would free too little, and leave no room for the one after it.
     Later,
