@@ -58,10 +58,10 @@ class Scarcity(EnsembleTest):
 
     def test_snapshots_on_their_own_disk_always_free_the_log(self):
         self.ensemble = Ensemble(self._testMethodName, size=1, dataLogDir=lambda one: one.folder / "log", **AUTOPURGE)
-        mount_disk(self, self.ensemble[1].folder / "version-2", 32)
-        mount_disk(self, self.ensemble[1].folder / "log/version-2", 12)
+        mount_disk(self, self.ensemble[1].folder / "version-2", 18)
+        mount_disk(self, self.ensemble[1].folder / "log/version-2", 10)
         self.addCleanup(self.ensemble.close)
-        self.fill_and_recover(Filler(self.ensemble.start().client(), 0, 200, name="n" * 900), rounds=3)
+        self.fill_and_recover(Filler(self.ensemble.start().client(), 0, 200, name="n" * 900))
 
     def test_the_smallest_disk_of_a_voter_limits_the_ensemble_until_it_stops(self):
         ensemble = self.begin([32, None, None], **AUTOPURGE)
@@ -102,6 +102,16 @@ class Scarcity(EnsembleTest):
             for request in [client.set_async(f"/{number}", value) for number in range(28)]:
                 request.get(timeout=PATIENCE)
         self.assertNotEqual(self.ensemble[1].monitored()["zk_early_snapshot_count"], "0")
+
+    def test_more_is_in_flight_than_the_disks_can_hold(self):
+        ensemble, value = self.begin([32, 32, 32], **AUTOPURGE), os.urandom(1_000_000)
+        clients = [ensemble.client(server) for server in ensemble.servers.values()]
+        clients[0].create("/state")
+        for request in [client.set_async("/state", value) for client in clients for _ in range(15)]:
+            request.wait(PATIENCE)
+
+        wait_for("writes go on", lambda: not any(map(is_refusing, ensemble.servers.values())))
+        self.assertTrue(all(server.alive() for server in ensemble.servers.values()))
 
     def test_without_autopurge_nothing_is_removed_until_the_operator_purges(self):
         server = self.begin([24])[1]

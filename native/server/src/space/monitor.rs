@@ -179,7 +179,11 @@ impl Worker {
             advice => advice,
         };
 
-        let headroom = disks.iter().map(|one| one.outlook.headroom.unsigned_abs()).fold(memory.headroom, u64::min);
+        let on_disk = disks.iter().map(|one| one.outlook.headroom.unsigned_abs()).min().unwrap_or(u64::MAX);
+        // The clients of the other servers write too.
+        client_memory.set_disk_room(usize::try_from(on_disk / (2 * HEADROOM_PARTS)).unwrap_or(usize::MAX));
+
+        let headroom = on_disk.min(memory.headroom);
         let parts = if self.findings.advice == SnapshotAdvice::Now { PACED_HEADROOM_PARTS } else { HEADROOM_PARTS };
         self.publish(&before, taken + MIN_ALLOWANCE.max(headroom / parts));
 

@@ -23,7 +23,7 @@ use super::connection_metrics::ConnectionMetrics;
 use crate::audit::WriteAudit;
 use crate::clients::client_conns::ConnHandle;
 use crate::clients::events::{EventRun, frames};
-use crate::clients::memory::{Pressure, SMALL};
+use crate::clients::memory::SMALL;
 use crate::clients::message_queue::{MessageQueue, Queued};
 use crate::clients::refusal_log::Reason;
 use crate::context::ServerContext;
@@ -424,7 +424,7 @@ impl Connection {
 
     /// Whether more requests may follow those with these bytes. A writer is slowed down before it has to be closed.
     fn may_hold(&self, bytes: usize) -> bool {
-        bytes <= SMALL || (bytes < MAX_PENDING_BYTES && self.context.conns.memory().pressure() == Pressure::None)
+        bytes <= SMALL || (bytes < MAX_PENDING_BYTES && self.context.conns.memory().has_room_for_writes())
     }
 
     /// The number of outstanding requests of all connections, including recent changes of this one.
