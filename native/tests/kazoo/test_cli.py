@@ -372,6 +372,13 @@ class Commands(SharedEnsembleTest):
         shell.type("\x04")
         self.assertEqual(shell.end(), 0)
 
+    def test_pasted_lines_are_separate_commands(self):
+        shell = Terminal(self.leader, "")
+        shell.expect(r"0\] ")
+        shell.type(f"\x1b[200~create {self.top}/pasted\nquit\x1b[201~\n")
+        self.assertEqual(shell.end(), 0)
+        self.assertIsNone(synced(self.client).get(f"{self.top}/pasted")[0])
+
 
 class Failover(OwnEnsembleTest):
     def test_ctrl_c_ends_a_command_but_not_the_shell(self):

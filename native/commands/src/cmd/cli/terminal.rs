@@ -57,23 +57,26 @@ fn read_commands(
     let mut good = true;
     loop {
         editor.set_helper(Some(Helper::new(shell.session.client.clone(), runtime.handle().clone())));
-        let line = match editor.readline(&shell.prompt()) {
-            Ok(line) => line,
+        let text = match editor.readline(&shell.prompt()) {
+            Ok(text) => text,
             // Ctrl-C discards the line.
             Err(ReadlineError::Interrupted) => continue,
             Err(ReadlineError::Eof) => return Ok(good),
             Err(error) => return Err(Failure::Rule(format!("can't read from the terminal: {error}"))),
         };
 
-        if !is_secret(&line) {
-            // Only fails for histories that are written to a file at once.
-            let _ = editor.add_history_entry(&line);
-        }
-        match runtime.block_on(until_interrupted(shell, &line)) {
-            LineResult::Done => good = true,
-            LineResult::Failed => good = false,
-            LineResult::Nothing => {}
-            LineResult::Quit => return Ok(good),
+        // Pasted text arrives in one piece.
+        for line in text.lines() {
+            if !is_secret(line) {
+                // Only fails for histories that are written to a file at once.
+                let _ = editor.add_history_entry(line);
+            }
+            match runtime.block_on(until_interrupted(shell, line)) {
+                LineResult::Done => good = true,
+                LineResult::Failed => good = false,
+                LineResult::Nothing => {}
+                LineResult::Quit => return Ok(good),
+            }
         }
     }
 }
