@@ -21,6 +21,9 @@ use zebu_protocol::server::ReadStore as _;
 const FIRST_PAUSE: Duration = Duration::from_secs(5);
 const MAX_PAUSE: Duration = Duration::from_secs(600);
 
+/// The same on a full disk. Writes may be refused until a snapshot succeeds, and the findings say when one fits.
+const PAUSES_IF_FULL: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(30));
+
 /// No client has this connection.
 const NO_CONNECTION: ClientConnId = ClientConnId(0);
 
@@ -124,15 +127,15 @@ impl SnapshotSchedule {
             Some(Ok(result)) => result.map_err(|error| SnapshotFailure::File(Arc::new(error))),
         };
 
-        // The findings say when there is room again.
         let was_full = matches!(&result, Err(SnapshotFailure::File(failure)) if failure.is_full());
-        let pause = self.failed.filter(|_| !was_full).map_or(FIRST_PAUSE, |(_, pause)| MAX_PAUSE.min(2 * pause));
+        let (first, longest) = if was_full { PAUSES_IF_FULL } else { (FIRST_PAUSE, MAX_PAUSE) };
+        let pause = self.failed.map_or(first, |(_, pause)| (2 * pause).clamp(first, longest));
         match &result {
             Ok(written) => context.last_snapshot.written(written.zxid),
             Err(SnapshotFailure::File(failure)) => error!(
-                "snapshot failed: {failure}. Retrying in {} s. Until a snapshot succeeds, the log keeps growing and a \
+                "snapshot failed: {failure}. Retrying in {:?}. Until a snapshot succeeds, the log keeps growing and a \
                  restart takes longer",
-                pause.as_secs()
+                pause
             ),
             Err(SnapshotFailure::Cancelled | SnapshotFailure::NoLeader | SnapshotFailure::NoRoom) => {}
         }

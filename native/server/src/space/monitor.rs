@@ -169,7 +169,10 @@ impl Worker {
         let before = self.findings;
         let fullest = disks.iter().max_by_key(|one| one.outlook.restriction);
         self.findings.number += 1;
-        self.findings.disk = fullest.and_then(|one| one.outlook.restriction);
+        // Writes that go on too soon could take the room of the snapshots that end the shortage.
+        let is_making_room = disks.iter().any(|one| one.outlook.advice == SnapshotAdvice::Now);
+        let held = before.disk.filter(|_| is_making_room && self.volumes.purges);
+        self.findings.disk = fullest.and_then(|one| one.outlook.restriction).max(held);
         self.findings.is_memory_short = memory.is_short;
         self.findings.advice = match volumes::advice(&disks) {
             _ if !is_serving => SnapshotAdvice::WhenDue,
