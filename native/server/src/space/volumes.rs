@@ -13,6 +13,9 @@ const MAX_RESERVE: u64 = 64 << 20;
 /// A disk of this size or more needs no shorter log files than the default.
 const LARGE_DISK: u64 = 8 << 30;
 
+/// Shorter log files would only cost syncs.
+const MIN_LOG_FILE: u64 = 512 << 10;
+
 /// The space on the disk of `dir` that a snapshot never takes.
 pub fn log_reserve(dir: &Path) -> u64 {
     total_space(dir).map_or(0, reserve_of)
@@ -25,10 +28,9 @@ pub(super) fn reserve_of(total: u64) -> u64 {
 
 /// The size at which a log file ends; 0 for none. A purge keeps whole files, so a small disk needs short ones.
 pub fn log_file_limit(log_dir: &Path, configured: u64) -> u64 {
-    match total_space(log_dir) {
-        Ok(total @ 1..LARGE_DISK) if configured == 0 || configured > total / 32 => total / 32,
-        Ok(_) | Err(_) => configured,
-    }
+    let Ok(total @ 1..LARGE_DISK) = total_space(log_dir) else { return configured };
+    let limit = MIN_LOG_FILE.max(total / 32);
+    if configured == 0 { limit } else { limit.min(configured) }
 }
 
 /// The folders of a server, on one disk or on two.
