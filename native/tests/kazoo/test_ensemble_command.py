@@ -3,9 +3,11 @@
 import json
 import os
 import shlex
+import shutil
 import signal
 import socket
 import subprocess
+import sys
 import time
 
 import pytest
@@ -140,28 +142,36 @@ def has_ended(pid):
     return state.strip()[:1] in ("", "Z")
 
 
-@pytest.mark.parametrize("is_quick", [True, False])
-@pytest.mark.parametrize(
-    "line",
-    [
-        "{zebu} </dev/null",
-        "{zebu} <&-",
-        "{zebu} <>fifo",
-        "nohup {zebu}",
-        "setsid {zebu}",
-        "set -m; {zebu} </dev/null",
-        "timeout 600 {zebu} --owner $$",
-    ],
-)
-def test_it_ends_with_the_shell_that_started_it(start, tmp_path_factory, tmp_path, line, is_quick):
+LINES = [
+    "{zebu} </dev/null",
+    "{zebu} <&-",
+    "{zebu} <>fifo",
+    "nohup {zebu}",
+    "set -m; {zebu} </dev/null",
+    "timeout 600 {zebu} --owner $$",
+]
+AWAIT_ANSWER = "until [ -s answer ]; do sleep 0.05; done"
+
+
+@pytest.fixture
+def shell_folder(tmp_path_factory):
     folder = tmp_path_factory.mktemp("shell")
     os.mkfifo(folder / "fifo")
     (folder / "slow").write_text('#!/bin/sh\nsleep 0.3\nexec "$@"\n')
     (folder / "slow").chmod(0o755)
-    program = f"{'./slow ' * is_quick}{shlex.quote(os.path.abspath(os.environ['ZEBU']))} ensemble 1"
-    wait = "" if is_quick else "until [ -s answer ]; do sleep 0.05; done"
+    return folder
 
-    shell = start("bash", "-c", f"{line.format(zebu=program)} >answer & echo $!; {wait}", cwd=folder)
+
+def script(line, is_quick):
+    """A quick shell ends before the program begins. The other one ends after the first answer."""
+    program = f"{'./slow ' * is_quick}{shlex.quote(os.path.abspath(os.environ['ZEBU']))} ensemble 1"
+    return f"{line.format(zebu=program)} >answer & echo $!; {'' if is_quick else AWAIT_ANSWER}"
+
+
+@pytest.mark.parametrize("is_quick", [True, False])
+@pytest.mark.parametrize("line", LINES)
+def test_it_ends_with_the_shell_that_started_it(start, shell_folder, tmp_path, line, is_quick):
+    shell = start("bash", "-c", script(line, is_quick), cwd=shell_folder, start_new_session=True)
     pid = int(shell.stdout.readline())
     try:
         assert shell.wait(PATIENCE) == 0
@@ -170,6 +180,27 @@ def test_it_ends_with_the_shell_that_started_it(start, tmp_path_factory, tmp_pat
         if not has_ended(pid):
             os.kill(pid, signal.SIGTERM)
     assert list(tmp_path.iterdir()) == []
+
+
+@pytest.fixture
+def in_container(start, shell_folder):
+    """Runs a command as process 1, without a terminal, and returns its exit code."""
+    unshare = ["unshare", "--pid", "--mount-proc", "--kill-child"]
+    if not shutil.which("unshare") or subprocess.run([*unshare, "true"], check=False).returncode:
+        pytest.skip("needs the right to make a PID namespace")
+    return lambda *command: start(*unshare, "setsid", *command, cwd=shell_folder).wait(PATIENCE)
+
+
+@pytest.mark.parametrize("is_quick", [True, False])
+@pytest.mark.parametrize("line", [*LINES, "setsid {zebu}"])
+def test_it_ends_although_process_1_has_its_session(in_container, tmp_path, line, is_quick):
+    run_and_await_orphan = "import os, subprocess, sys; subprocess.run(sys.argv[1:], preexec_fn=os.setpgrp); os.wait()"
+    assert in_container(sys.executable, "-c", run_and_await_orphan, "bash", "-c", script(line, is_quick)) == 0
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_the_script_of_a_container_can_use_it(in_container):
+    assert in_container("bash", "-c", script("{zebu} </dev/null", is_quick=False)) == 0
 
 
 def test_it_ends_although_nobody_reads_its_answers(start, tmp_path):

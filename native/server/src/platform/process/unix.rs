@@ -6,6 +6,7 @@ use nix::sys::signal::{self, SIGCONT, SIGKILL, SIGSTOP, SIGTERM};
 use nix::sys::stat::{SFlag, fstat, stat};
 use nix::unistd::{Pid, getpgid, getppid, getsid};
 use std::ffi::OsString;
+use std::fs::File;
 use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
 use std::process::{Command, ExitCode, ExitStatus};
 use std::{env, io};
@@ -42,10 +43,18 @@ fn has_adopted_this(parent: Pid) -> bool {
         return true;
     }
 
-    // After `setsid`, only process 1 is suspect. If it has started this one, as for a service, it reads the output.
+    // Process 1 puts its own child into another group as a service manager, which reads the output, or as the shell of a
+    // container, which has a terminal.
+    parent.as_raw() == 1 && getpgid(None) != getpgid(Some(parent)) && !is_output_read() && !has_terminal()
+}
+
+fn is_output_read() -> bool {
     let kind = fstat(io::stdout()).map(|file| SFlag::from_bits_truncate(file.st_mode) & SFlag::S_IFMT);
-    let is_read = matches!(kind, Ok(SFlag::S_IFIFO | SFlag::S_IFSOCK));
-    parent.as_raw() == 1 && getsid(None) == Ok(own) && has_null_input() && !is_read
+    matches!(kind, Ok(SFlag::S_IFIFO | SFlag::S_IFSOCK))
+}
+
+fn has_terminal() -> bool {
+    File::open("/dev/tty").is_ok()
 }
 
 /// Whether a process exists and has not ended.
