@@ -43,6 +43,16 @@ class Scarcity(EnsembleTest):
         ensemble = self.begin([10, 10, 10], snapCount=500, **AUTOPURGE)
         self.fill_and_recover(Filler(ensemble.client(), 1000, 200))
 
+    def test_a_restart_does_not_end_a_shortage(self):
+        ensemble = self.begin([32], **AUTOPURGE)
+        first = Filler(ensemble.client(), 100_000, 1)
+        first.fill()
+
+        ensemble[1].stop()
+        second = Filler(ensemble.start().client(), 100_000, 1, name="again")
+        second.fill()
+        self.assertLess(len(second.created), len(first.created) / 8)
+
     def test_the_log_keeps_room_to_delete_all_znodes(self):
         client = self.begin([16], **AUTOPURGE).client()
         client.create("/state", value := bytes(4000))

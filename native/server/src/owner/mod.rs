@@ -204,7 +204,7 @@ impl Owner<'_> {
         let history = &self.server.peer().state().history;
         self.busy_poll.end_batch(self.server.peer().server_state(), history.after(history.committed()));
         self.readers.flush(&self.server, now.mono);
-        self.admission.end_batch(self.server.peer(), outputs);
+        self.admission.end_batch(&self.server, outputs);
 
         while let Some(request) = requests.pop().filter(|_| self.halted.is_none()) {
             match request {

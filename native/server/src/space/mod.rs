@@ -94,6 +94,17 @@ impl Space {
         state.findings
     }
 
+    /// Waits for a measurement that begins after this call. The last one may be about another tree.
+    pub fn await_measurement(&self) {
+        let mut state = self.state.lock();
+        let number = state.findings.number;
+        state.is_measurement_wanted = true;
+        self.changed.notify_all();
+
+        let is_outdated = |state: &mut State| state.is_measurement_wanted || state.findings.number == number;
+        self.changed.wait_while_for(&mut state, is_outdated, MAX_WAIT);
+    }
+
     /// What this server itself is short of.
     pub fn short_of(&self) -> Option<Resource> {
         self.state.lock().findings.shortage().map(|(_, resource)| resource)

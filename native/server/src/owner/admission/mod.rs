@@ -14,6 +14,7 @@ use crate::store::shared_tree::SharedTree;
 use crate::support::mailbox::{OwnerMessage, packet_weight};
 use apache_leader::ApacheLeader;
 use reports::Reports;
+use zebu_protocol::effect::Serving;
 use zebu_protocol::input::{Input, Submission};
 use zebu_protocol::server::{ReadStore as _, Server};
 use zebu_protocol::wire::op::OpCode;
@@ -32,6 +33,7 @@ pub struct Admission {
     in_force: Option<Shortage>,
     /// The bytes of the writes in the last batch.
     taken: usize,
+    serving: Option<Serving>,
     reports: Reports,
     apache_leader: ApacheLeader,
 }
@@ -59,9 +61,16 @@ impl Admission {
     }
 
     /// To be called when the effects of the batch are carried out. It may wait briefly for a measurement.
-    pub fn end_batch(&mut self, peer: &Peer, outputs: &Outputs) {
-        self.findings = outputs.context.space.take(std::mem::take(&mut self.taken) as u64);
-        self.update(peer, outputs);
+    pub fn end_batch(&mut self, server: &Server<SharedTree>, outputs: &Outputs) {
+        let (space, serving) = (&outputs.context.space, server.service().serving());
+
+        // Before a server serves, it loads its tree or gets the leader's.
+        if std::mem::replace(&mut self.serving, serving) != serving && serving.is_some() {
+            space.await_measurement();
+        }
+
+        self.findings = space.take(std::mem::take(&mut self.taken) as u64);
+        self.update(server.peer(), outputs);
     }
 
     fn update(&mut self, peer: &Peer, outputs: &Outputs) {
