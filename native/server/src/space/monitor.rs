@@ -3,7 +3,7 @@
 use super::memory::{MemoryWatch, room_for_clients};
 use super::volumes::{self, Measured, Needs, Volumes};
 use super::warnings::{self, Warnings};
-use super::{Findings, MAX_WAIT, MIN_ALLOWANCE, SnapshotAdvice, Space};
+use super::{Findings, MAX_WAIT, MIN_ALLOWANCE, Restriction, SnapshotAdvice, Space};
 use crate::clients::memory::Memory;
 use crate::config_file::StorageCfg;
 use crate::metrics::process::resident_bytes;
@@ -137,61 +137,94 @@ impl Worker {
 
     /// Publishes new findings. Returns whether a purge would help.
     fn measure(&mut self) -> bool {
-        let Watched { space, tree, backlog, client_memory, id, .. } = &self.watched;
-        let (taken, is_awaited) = {
-            let mut state = space.state.lock();
-            state.is_measurement_wanted = false;
-            (state.taken, state.taken > state.allowed)
-        };
-        match (is_awaited, self.findings.advice) {
-            (true, SnapshotAdvice::Now) => thread::sleep(MAX_WAIT / 2),
-            (true, _) => await_disk(backlog),
-            (false, _) => {}
-        }
+        let taken = self.begin_measurement();
+        let before = self.findings;
+        self.findings.number += 1;
 
         let is_serving = (self.watched.is_serving)();
-        let (plain_size, znodes) = tree.read(|state| (state.tree.snapshot_size(), state.tree.len() as u64));
-        let measured = files::snapshots(&self.volumes.snapshot_dir).and_then(|mut snapshots| {
-            let newest = snapshots.pop().map(|(zxid, _, path)| (zxid, path));
-            self.findings.after_snapshot = newest.as_ref().map_or(Zxid::ZERO, |(zxid, _)| *zxid);
-            self.findings.snapshot_bytes = self.sizes.next(newest.map(|(_, path)| path), plain_size);
-            let (unsynced, deletes) = (backlog.bytes() as u64, plain_size.min(znodes * LONG_DELETE));
-            self.volumes.measure(Needs { snapshot: self.findings.snapshot_bytes, unsynced, deletes })
-        });
-        // The health check reports a disk that can't be read, and the log's next write ends the server.
-        let disks = measured.inspect_err(|error| debug!("{error}; assuming that there is room")).unwrap_or_default();
-        let (resident, limit) = (resident_bytes().unwrap_or(0) as u64, usable_memory() as u64);
+        let (plain_size, znodes) =
+            self.watched.tree.read(|state| (state.tree.snapshot_size(), state.tree.len() as u64));
         let data = plain_size + znodes * ZNODE_OVERHEAD;
+        // The health check reports a disk that can't be read, and the log's next write ends the server.
+        let disks = self.measure_disks(plain_size, znodes);
+        let disks = disks.inspect_err(|error| debug!("{error}; assuming that there is room")).unwrap_or_default();
+        let (resident, limit) = (resident_bytes().unwrap_or(0) as u64, usable_memory() as u64);
         let memory = self.memory.outlook(resident, limit, is_serving.then_some(data));
-        let room = room_for_clients(resident, client_memory.used() as u64, limit);
-        client_memory.set_room(usize::try_from(room).unwrap_or(usize::MAX));
 
-        let before = self.findings;
-        let fullest = disks.iter().max_by_key(|one| one.outlook.restriction);
-        self.findings.number += 1;
-        // Writes that go on too soon could take the room of the snapshots that end the shortage.
-        let is_making_room = disks.iter().any(|one| one.outlook.advice == SnapshotAdvice::Now);
-        let held = before.disk.filter(|_| is_making_room && self.volumes.purges);
-        self.findings.disk = fullest.and_then(|one| one.outlook.restriction).max(held);
+        self.findings.disk = self.disk_restriction(&disks);
         self.findings.is_memory_short = memory.is_short;
-        self.findings.advice = match volumes::advice(&disks) {
-            _ if !is_serving => SnapshotAdvice::WhenDue,
-            SnapshotAdvice::WhenDue if self.memory.wants_snapshot(self.findings.after_snapshot, data) => {
-                SnapshotAdvice::Now
-            }
-            advice => advice,
-        };
+        self.findings.advice = if is_serving { self.advice(&disks, data) } else { SnapshotAdvice::WhenDue };
 
         let on_disk = disks.iter().map(|one| one.outlook.headroom.unsigned_abs()).min().unwrap_or(u64::MAX);
-        // The clients of the other servers write too.
-        client_memory.set_disk_room(usize::try_from(on_disk / (2 * HEADROOM_PARTS)).unwrap_or(usize::MAX));
+        self.limit_clients(on_disk, resident, limit);
 
         let headroom = on_disk.min(memory.headroom);
         let parts = if self.findings.advice == SnapshotAdvice::Now { PACED_HEADROOM_PARTS } else { HEADROOM_PARTS };
         self.publish(&before, taken + MIN_ALLOWANCE.max(headroom / parts));
 
-        let elsewhere = space.in_force().filter(|shortage| shortage.server != *id);
-        match (self.findings.shortage(), fullest.filter(|_| self.findings.disk.is_some()), elsewhere) {
+        self.warn(&disks, resident, limit);
+        disks.iter().any(|Measured { outlook, .. }| outlook.wants_purge)
+    }
+
+    /// Returns the bytes of all writes that the measurement will include.
+    fn begin_measurement(&self) -> u64 {
+        let mut state = self.watched.space.state.lock();
+        state.is_measurement_wanted = false;
+        let (taken, is_awaited) = (state.taken, state.taken > state.allowed);
+        drop(state);
+
+        match (is_awaited, self.findings.advice) {
+            (true, SnapshotAdvice::Now) => thread::sleep(MAX_WAIT / 2),
+            (true, _) => await_disk(&self.watched.backlog),
+            (false, _) => {}
+        }
+        taken
+    }
+
+    fn measure_disks(&mut self, plain_size: u64, znodes: u64) -> Result<Vec<Measured>, FileError> {
+        let newest = files::snapshots(&self.volumes.snapshot_dir)?.pop().map(|(zxid, _, path)| (zxid, path));
+        self.findings.after_snapshot = newest.as_ref().map_or(Zxid::ZERO, |(zxid, _)| *zxid);
+        self.findings.snapshot_bytes = self.sizes.next(newest.map(|(_, path)| path), plain_size);
+
+        self.volumes.measure(Needs {
+            snapshot: self.findings.snapshot_bytes,
+            unsynced: self.watched.backlog.bytes() as u64,
+            deletes: plain_size.min(znodes * LONG_DELETE),
+        })
+    }
+
+    fn disk_restriction(&self, disks: &[Measured]) -> Option<Restriction> {
+        // Writes that go on too soon could take the room of the snapshots that end the shortage.
+        let is_making_room = disks.iter().any(|one| one.outlook.advice == SnapshotAdvice::Now);
+        let held = self.findings.disk.filter(|_| is_making_room && self.volumes.purges);
+
+        disks.iter().filter_map(|one| one.outlook.restriction).max().max(held)
+    }
+
+    fn advice(&mut self, disks: &[Measured], data: u64) -> SnapshotAdvice {
+        match volumes::advice(disks) {
+            SnapshotAdvice::WhenDue if self.memory.wants_snapshot(self.findings.after_snapshot, data) => {
+                SnapshotAdvice::Now
+            }
+            advice => advice,
+        }
+    }
+
+    /// Limits what client connections may hold, and how many bytes of their writes may be in flight.
+    fn limit_clients(&self, on_disk: u64, resident: u64, limit: u64) {
+        let clients = &self.watched.client_memory;
+        let room = room_for_clients(resident, clients.used() as u64, limit);
+        clients.set_room(usize::try_from(room).unwrap_or(usize::MAX));
+
+        // The clients of the other servers write too.
+        clients.set_disk_room(usize::try_from(on_disk / (2 * HEADROOM_PARTS)).unwrap_or(usize::MAX));
+    }
+
+    fn warn(&mut self, disks: &[Measured], resident: u64, limit: u64) {
+        let fullest = disks.iter().max_by_key(|one| one.outlook.restriction).filter(|_| self.findings.disk.is_some());
+        let elsewhere = self.watched.space.in_force().filter(|shortage| shortage.server != self.watched.id);
+
+        match (self.findings.shortage(), fullest, elsewhere) {
             (Some((restriction, _)), Some(disk), _) => {
                 self.warnings.short(restriction, || warnings::disk(disk, &self.volumes));
             }
@@ -199,7 +232,6 @@ impl Worker {
             (None, _, Some(other)) => self.warnings.short(other.restriction, || warnings::elsewhere(other)),
             (None, _, None) => self.warnings.not_short(),
         }
-        disks.iter().any(|Measured { outlook, .. }| outlook.wants_purge)
     }
 
     fn publish(&self, before: &Findings, allowed: u64) {

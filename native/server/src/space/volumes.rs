@@ -57,15 +57,15 @@ pub(super) struct Needs {
 
 /// One disk at one moment.
 #[derive(Debug)]
-pub(super) struct Measured<'a> {
-    pub dir: &'a Path,
+pub(super) struct Measured {
+    pub dir: PathBuf,
     pub disk: Disk,
     pub outlook: Outlook,
 }
 
 impl Volumes {
     /// Measures each disk, that of the snapshots first.
-    pub fn measure(&self, needs: Needs) -> Result<Vec<Measured<'_>>, FileError> {
+    pub fn measure(&self, needs: Needs) -> Result<Vec<Measured>, FileError> {
         let device = |dir: &Path| id_at(dir).map(|id| id.device).map_err(FileError::new("can't open", dir));
         let places = if device(&self.snapshot_dir)? == device(&self.log_dir)? {
             vec![(&self.snapshot_dir, needs, true)]
@@ -80,7 +80,7 @@ impl Volumes {
         for (dir, needs, has_logs) in places {
             let disk = self.measure_disk(dir, needs, has_logs)?;
             if disk.total > 0 {
-                measured.push(Measured { dir, outlook: disk.outlook(self.purges), disk });
+                measured.push(Measured { dir: dir.clone(), outlook: disk.outlook(self.purges), disk });
             }
         }
         Ok(measured)
@@ -131,7 +131,7 @@ impl Volumes {
 }
 
 /// What the disks together say about the next snapshot.
-pub(super) fn advice(measured: &[Measured<'_>]) -> SnapshotAdvice {
+pub(super) fn advice(measured: &[Measured]) -> SnapshotAdvice {
     let has = |advice| measured.iter().any(|one| one.outlook.advice == advice);
     let by_rank = [SnapshotAdvice::NoRoom, SnapshotAdvice::Later, SnapshotAdvice::Now];
     by_rank.into_iter().find(|advice| has(*advice)).unwrap_or_default()

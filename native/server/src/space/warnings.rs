@@ -42,7 +42,7 @@ impl Warnings {
     }
 }
 
-pub(super) fn disk(Measured { dir, disk, outlook }: &Measured<'_>, volumes: &Volumes) -> String {
+pub(super) fn disk(Measured { dir, disk, outlook }: &Measured, volumes: &Volumes) -> String {
     if volumes.purges && outlook.advice == SnapshotAdvice::Now {
         return format!(
             "This server is short of disk: it needs the rest of {} for snapshots, after which it purges old logs and \
