@@ -379,6 +379,20 @@ class Commands(SharedEnsembleTest):
         self.assertEqual(shell.end(), 0)
         self.assertIsNone(synced(self.client).get(f"{self.top}/pasted")[0])
 
+    def test_ctrl_c_ends_the_wait_for_a_named_pipe(self):
+        os.mkfifo(pipe := self.ensemble.folder / "pipe")
+        shell = Terminal(self.leader, "")
+        shell.expect(r"0\] ")
+        for line in f"set {self.top} -f {pipe}", f"get {self.top} -o {pipe}":
+            pipe.unlink()
+            os.mkfifo(pipe)
+            shell.type(f"{line}\n")
+            time.sleep(0.5)
+            shell.type("\x03")
+            shell.expect(r"interrupted(?s:.*)\d\] ")
+        shell.type("quit\n")
+        self.assertEqual(shell.end(), 1)
+
 
 class Failover(OwnEnsembleTest):
     def test_ctrl_c_ends_a_command_but_not_the_shell(self):

@@ -138,6 +138,21 @@ def test_a_value_that_cannot_travel_is_refused(sh, tmp_path):
     assert (done.returncode, b"can't write" in done.stderr) == (1, True)
 
 
+def test_a_file_for_a_value_loses_nothing_else(sh, tmp_path):
+    def run(script):
+        return subprocess.run(["sh", "-c", script, "sh", *sh.command()], cwd=tmp_path, timeout=PATIENCE).returncode
+
+    sh.client.set("/a", BINARY)
+    (tmp_path / "file").write_text("an older text, ")
+    assert run("trap '' XFSZ; ulimit -f 1; \"$@\" get /a -o file") == 1
+    assert run('"$@" get /a/b -o /dev/stdout >>file') == 0
+    assert (tmp_path / "file").read_text() == "an older text, data"
+
+    for path, value in ("/a", BINARY), ("/a/b", b"data"):
+        sh.good("get", path, "-o", tmp_path / "file")
+        assert (tmp_path / "file").read_bytes() == value
+
+
 def test_standard_input_is_left_to_the_calling_loop(sh):
     loop = 'while read name; do "$@" create "/a/$name" && "$@" set "/a/$name" - || exit; done'
     subprocess.run(["sh", "-c", loop, "sh", *sh.command()], input=b"x\ny\n", check=True, timeout=PATIENCE)

@@ -1,17 +1,15 @@
-//! `create`, `get` and `set`: the commands that carry data, also from and to files.
+//! `create`, `get` and `set`: the commands that carry data.
 
+use super::data_file::{self, is_standard_output};
 use super::failure::Failure;
 use super::output::Output;
 use super::parse::Parsed;
 use super::session::{Session, check_path, odd};
 use super::show;
 use super::values::{acl, version, wrong};
-use crate::output::say_error;
 use base64ct::{Base64, Base64Unpadded, Encoding as _};
 use bytes::Bytes;
 use serde_json::json;
-use std::fs::{self, File};
-use std::io::{self, IsTerminal as _, Read};
 use zebu_client::client::RequestError;
 use zebu_protocol::error::ZkError;
 use zebu_protocol::tree::path;
@@ -19,14 +17,8 @@ use zebu_protocol::wire::client::{Request, Response};
 use zebu_protocol::wire::op::{CreateMode, OpCode};
 use zebu_protocol::wire::record::Acl;
 
-/// The name of standard input and output among files.
-pub const STANDARD_STREAM: &str = "-";
-
 /// The longest TTL: 40 bits of milliseconds.
 const MAX_TTL: i64 = 0xff_ffff_ffff;
-
-/// The most that is read from a file. Servers can't replicate larger znodes.
-const MAX_DATA: u64 = 64 << 20;
 
 impl Session {
     pub(super) async fn run_get(&self, parsed: &Parsed, path: &str) -> Result<Output, Failure> {
@@ -45,10 +37,9 @@ impl Session {
         let json = json!({ "path": path, "data": json });
 
         let output = match (parsed.value("-o"), data) {
-            (Some(STANDARD_STREAM), data) => Output::exact(data.unwrap_or_default().into(), json),
+            (Some(file), data) if is_standard_output(file) => Output::exact(data.unwrap_or_default().into(), json),
             (Some(file), data) => {
-                let written = fs::write(file, data.unwrap_or_default());
-                written.map_err(|error| Failure::Rule(format!("can't write {file}: {error}")))?;
+                data_file::write(file, data.unwrap_or_default()).await?;
                 Output::quiet(json!({ "path": path, "file": file }))
             }
             (None, None) => Output::new("null", json),
@@ -61,7 +52,7 @@ impl Session {
 
     pub(super) async fn run_set(&self, parsed: &Parsed, path: &str) -> Result<Output, Failure> {
         let version = version(parsed)?;
-        let data = given_data(parsed)?;
+        let data = given_data(parsed).await?;
         let data = if parsed.has("-b") { data.as_deref().map(from_base64).transpose()? } else { data };
 
         let request = Request::SetData { path: path.into(), data: data.clone(), version };
@@ -75,7 +66,7 @@ impl Session {
         let (mode, ttl) = create_mode(parsed)?;
         check_path(path, mode.is_sequential())?;
         let acl = parsed.named("acl").map_or_else(|| Ok(Acl::open()), acl)?;
-        let (data, flags) = (given_data(parsed)?, mode.flags());
+        let (data, flags) = (given_data(parsed).await?, mode.flags());
         let request = match ttl {
             Some(ttl_ms) => Request::CreateTtl { path: path.into(), data: data.clone(), acl, flags, ttl_ms },
             None => {
@@ -122,16 +113,6 @@ impl Session {
     }
 }
 
-/// Whether a file name stands for standard input.
-pub fn is_standard_input(name: &str) -> bool {
-    [STANDARD_STREAM, "/dev/stdin", "/dev/fd/0"].contains(&name)
-}
-
-/// Whether a file name stands for standard output.
-pub fn is_standard_output(name: &str) -> bool {
-    [STANDARD_STREAM, "/dev/stdout", "/dev/fd/1"].contains(&name)
-}
-
 /// The kind of the new znode, and its TTL.
 fn create_mode(parsed: &Parsed) -> Result<(CreateMode, Option<i64>), Failure> {
     let (sequential, ephemeral, container) = (parsed.has("-s"), parsed.has("-e"), parsed.has("-c"));
@@ -160,26 +141,11 @@ fn create_mode(parsed: &Parsed) -> Result<(CreateMode, Option<i64>), Failure> {
 }
 
 /// Standard input is read only on request. In a shell's loop, it has the input of that loop.
-fn given_data(parsed: &Parsed) -> Result<Option<Bytes>, Failure> {
-    let (name, read) = match parsed.value("-f") {
-        None => return Ok(parsed.named("data").map(|text| Bytes::copy_from_slice(text.as_bytes()))),
-        Some(STANDARD_STREAM) => {
-            if io::stdin().is_terminal() {
-                say_error!("reading the data from the terminal, until the end of the input");
-            }
-            ("standard input", read_all(io::stdin()))
-        }
-        Some(file) => (file, File::open(file).and_then(read_all)),
-    };
-    read.map(Some).map_err(|error| Failure::Rule(format!("can't read {name}: {error}")))
-}
-
-fn read_all(source: impl Read) -> io::Result<Bytes> {
-    let mut data = Vec::new();
-    if source.take(MAX_DATA + 1).read_to_end(&mut data)? as u64 > MAX_DATA {
-        return Err(io::Error::other(format!("it has more than {} MiB, too much for a znode", MAX_DATA >> 20)));
+async fn given_data(parsed: &Parsed) -> Result<Option<Bytes>, Failure> {
+    match parsed.value("-f") {
+        Some(file) => data_file::read(file).await.map(Some),
+        None => Ok(parsed.named("data").map(|text| Bytes::copy_from_slice(text.as_bytes()))),
     }
-    Ok(data.into())
 }
 
 /// Ignores line breaks, which the program `base64` writes.

@@ -4,6 +4,7 @@ pub mod access;
 mod client_configuration;
 mod complete;
 mod data;
+mod data_file;
 mod events;
 mod exec;
 mod failure;

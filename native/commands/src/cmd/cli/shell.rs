@@ -1,6 +1,6 @@
 //! The shell: it runs command lines, prints their results, and has the commands that need no server.
 
-use super::data::{STANDARD_STREAM, is_standard_input, is_standard_output};
+use super::data_file::{STANDARD_STREAM, is_standard_input, is_standard_output};
 use super::events::{EventPrinter, Order, Printed};
 use super::failure::Failure;
 use super::output::{Output, Text};
