@@ -369,6 +369,8 @@ class Commands(SharedEnsembleTest):
         shell.type("\n")
         shell.expect("green")
         shell.expect(r"\(CONNECTED\) 1\] ")
+        shell.type("connect\n")
+        shell.expect(r"\(CONNECTED\) 2\] ")
         shell.type("\x04")
         self.assertEqual(shell.end(), 0)
 

@@ -2,7 +2,7 @@
 
 use super::failure::Failure;
 use crate::client::{Events, Handle, Options, start};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use zebu_client::client::{ClientState, Credential, RequestError};
 use zebu_protocol::tree::path;
 use zebu_protocol::wire::client::{Request, Response};
@@ -32,6 +32,19 @@ impl Session {
     /// The state of the session.
     pub fn state(&self) -> ClientState {
         self.client.status().state
+    }
+
+    /// Waits until the session is open, or a server has failed.
+    pub async fn await_opening(&self, patience: Duration) {
+        let begun = Instant::now();
+        let is_opening = || {
+            let status = self.client.status();
+            status.state.is_alive() && !status.state.is_served() && status.connect_errors.is_empty()
+        };
+
+        while is_opening() && begun.elapsed() < patience {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
     }
 
     /// Closes the session.

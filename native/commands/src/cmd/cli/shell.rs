@@ -93,14 +93,7 @@ impl Shell {
     /// Without a connection the session is left to expire, so that nobody has to wait.
     async fn close(&self) {
         // A command that needs no server may end while its session is being opened.
-        let begun = Instant::now();
-        let is_opening = || {
-            let state = self.session.state();
-            state.is_alive() && !state.is_served() && self.session.client.status().connect_errors.is_empty()
-        };
-        while is_opening() && begun.elapsed() < SESSION_CHECK {
-            tokio::time::sleep(Duration::from_millis(1)).await;
-        }
+        self.session.await_opening(SESSION_CHECK).await;
 
         if self.session.state().is_served() {
             self.session.close().await;

@@ -16,8 +16,8 @@ use zebu_server::platform::user;
 /// How many commands the history file keeps.
 const MAX_HISTORY: usize = 1000;
 
-/// How long the first prompt waits for a session, since it can't change once it is shown.
-const FIRST_PROMPT: Duration = Duration::from_secs(1);
+/// How long a prompt waits for a session, since it can't change once it is shown.
+const PROMPT_WAIT: Duration = Duration::from_secs(1);
 
 /// Reads commands from the terminal until the user leaves. Returns whether the last one succeeded.
 pub fn run(shell: &mut Shell, runtime: &Runtime) -> Result<bool, Failure> {
@@ -36,7 +36,7 @@ pub fn run(shell: &mut Shell, runtime: &Runtime) -> Result<bool, Failure> {
         // Nobody sees the events if the terminal is closed.
         shell.events.order(Order::Use(Box::new(move |text| drop(printer.print(text)))));
     }
-    if let Ok(Err(failure)) = runtime.block_on(tokio::time::timeout(FIRST_PROMPT, shell.session.reach_server())) {
+    if let Ok(Err(failure)) = runtime.block_on(tokio::time::timeout(PROMPT_WAIT, shell.session.reach_server())) {
         shell.fail("connect", &failure);
     }
 
@@ -56,6 +56,7 @@ fn read_commands(
 ) -> Result<bool, Failure> {
     let mut good = true;
     loop {
+        runtime.block_on(shell.session.await_opening(PROMPT_WAIT));
         editor.set_helper(Some(Helper::new(shell.session.client.clone(), runtime.handle().clone())));
         let text = match editor.readline(&shell.prompt()) {
             Ok(text) => text,
