@@ -8,6 +8,7 @@ import struct
 
 import raw
 from certificates import Authority
+from command_line import zebu
 from ensemble import Ensemble, EnsembleTest, free_ports, wait_for
 from raw import RawClient, connect_request, frame, is_closed, open_port, string
 from secured import equip
@@ -149,6 +150,8 @@ class Reasons(RefusalTest):
         server = self.start(3, running=1, **{"readonlymode.enabled": "true"})
         wait_for("it is read-only", server.mode)
         self.assert_refused(server)
+        shell = zebu("cli", "-s", server.address, "--read-only", "--timeout", "1000", "ls", "/")
+        self.assertIn("localSessionsEnabled", shell.stderr)
 
     def test_leader_does_not_serve(self):
         self.start(2, leaderServes="no")

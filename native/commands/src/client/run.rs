@@ -14,11 +14,15 @@ use tokio::time::sleep_until;
 use zebu_client::client::{
     ClientEvent, ConnectError, Connector, ConnectorOutput, Ending, HostPort, RequestError, RequestId,
 };
+use zebu_protocol::error::ZkError;
 use zebu_protocol::rng::Rng;
+use zebu_protocol::wire::client::ReplyHeader;
 use zebu_protocol::wire::frame::split_frame;
 use zebu_server::support::clock::Clock;
 use zebu_server::support::entropy;
 use zebu_server::tls::ClientTls;
+
+const NO_LOCAL_SESSIONS: &str = "the server is read-only, and opens no session without localSessionsEnabled=true";
 
 /// The longest frame accepted before there is a session. The text of another protocol reads as a greater length.
 const MAX_FIRST_FRAME: usize = 64 << 20;
@@ -283,6 +287,10 @@ impl Runner {
                     return;
                 }
             };
+            if !self.connector.client().is_served() && is_refusal_of_read_only_server(&frame) {
+                let connect_error = ConnectError::Unreachable(NO_LOCAL_SESSIONS.into());
+                return self.step(|connector, now, out| connector.on_failed(now, connect_error, out));
+            }
             self.step(|connector, now, out| connector.on_frame(now, frame, out));
         }
     }
@@ -291,4 +299,10 @@ impl Runner {
         let connect_error = connect_error(error);
         self.step(|connector, now, out| connector.on_failed(now, connect_error, out));
     }
+}
+
+/// Such a server answers the connect request with an error, like any other request.
+fn is_refusal_of_read_only_server(frame: &Bytes) -> bool {
+    ReplyHeader::decode(frame.clone())
+        .is_ok_and(|(header, body)| header.err == ZkError::NotReadOnly.code() && body.is_empty())
 }

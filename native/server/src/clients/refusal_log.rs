@@ -82,9 +82,11 @@ impl Reason {
             Reason::NotServing => {
                 (Info, "This is normal during an election. If it lasts, find the missing servers with `zebu status`")
             }
-            Reason::ReadOnly => {
-                (Info, "Restore the quorum. Until then, only clients that allow read-only mode can open local sessions")
-            }
+            Reason::ReadOnly => (
+                Info,
+                "Restore the quorum. Until then, a client must allow read-only mode, and a new session needs \
+                 localSessionsEnabled=true",
+            ),
             Reason::LeaderDoesNotServe => (Info, "Give clients the addresses of all servers, or set leaderServes=yes"),
             Reason::AheadOfServer => {
                 (Info, "It will try another server. If this lasts, check this server's LAG with `zebu status`")
