@@ -359,6 +359,11 @@ def test_a_value_like_an_option_is_stored_or_fails(sh, value):
     assert sh.good("get", "/value").decode().strip() == value
 
 
+def test_a_server_without_sasl_is_named_as_a_cause(sh, tmp_path):
+    (tmp_path / "password").write_text("secret")
+    assert "SASL provider" in sh.bad("--sasl-user", "ann", "--sasl-password-file", tmp_path / "password", "ls", "/")
+
+
 def test_no_event_follows_exact_data(sh):
     assert "prints only the data" in sh.bad("get", "-w", "/", "-o", "-")
 

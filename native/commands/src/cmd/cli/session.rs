@@ -3,7 +3,7 @@
 use super::failure::Failure;
 use crate::client::{Events, Handle, Options, start};
 use std::time::{Duration, Instant};
-use zebu_client::client::{ClientState, Credential, RequestError};
+use zebu_client::client::{ClientState, Credential, Ending, RequestError};
 use zebu_protocol::tree::path;
 use zebu_protocol::wire::client::{Request, Response};
 use zebu_protocol::wire::record::Stat;
@@ -63,6 +63,10 @@ impl Session {
     pub fn failure(&self, error: RequestError, path: &str) -> Failure {
         match error {
             RequestError::Refused(error) => Failure::Refused(error, path.into()),
+            RequestError::Over(Ending::AuthFailed) if self.options.sasl.is_some() => {
+                Failure::NoAnswer(error, Vec::new())
+                    .with_note("check the credentials, and that the server has a SASL provider and JAAS file")
+            }
             other => Failure::NoAnswer(other, self.client.status().connect_errors),
         }
     }
