@@ -212,7 +212,8 @@ class Reasons(RefusalTest):
         self.assert_refused(self.start(), CONNECT + struct.pack(">i", 2_000_000))
 
     def test_invalid_request(self):
-        self.assert_refused(self.start(), frame(b"?"))
+        for sent in frame(b"?"), b"GET / HTTP/1.0\r\n\r\n":
+            self.assert_refused(self.start(), sent)
 
     def test_unsupported_operation(self):
         self.assert_refused(self.start(), CONNECT + request(9999))

@@ -257,6 +257,11 @@ impl Connection {
                     return Served::Ended;
                 } else if !four_letter::is_word(word) {
                     self.is_new = false;
+                    // As a length, four printable characters are over 500 MB.
+                    if word.iter().all(|byte| matches!(byte, b' '..=b'~')) {
+                        let text = word.escape_ascii();
+                        self.refuse(Reason::InvalidRequest, format_args!("it sent the unknown word \"{text}\""));
+                    }
                 } else {
                     let argument = self.incoming.bytes.get(4..).and_then(|rest| rest.first_chunk::<8>()).copied();
                     if argument.is_none() && four_letter::takes_argument(word, &self.context.cfg.whitelist) {
