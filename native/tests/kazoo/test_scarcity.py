@@ -94,6 +94,19 @@ class Scarcity(EnsembleTest):
             status = pathlib.Path(f"/proc/{server.process.pid}/status").read_text()
             self.assertLess(int(status.partition("VmHWM:")[2].split()[0]), limit_kib)
 
+    def test_a_paused_follower_does_not_take_the_memory_of_its_leader(self):
+        ensemble = self.begin([None, None, None], memoryLimitInKb=128 << 10, forceSync="no", syncLimit=100)
+        client, value = ensemble.client(ensemble.leader()), os.urandom(100_000)
+        client.create("/state")
+        leader = ensemble.leader()
+        ensemble.followers()[0].pause()
+
+        for _ in range(400):
+            client.set("/state", value)
+        client.create("/more", value)
+        leader.wait_for_log("the other server is not reading")
+        self.assertEqual(ensemble.log_lines("is short of memory"), [])
+
     def test_a_small_tree_is_updated_without_end(self):
         client = self.begin([40], **AUTOPURGE).client()
         client.create("/state", value := os.urandom(100_000))

@@ -60,6 +60,9 @@ use zebu_protocol::zab::sync::{HistoryFault, HistoryRequest};
 /// to those, and many large ones at once must not cost the leader its quorum.
 const QUEUE_BYTES: usize = 64 << 20;
 
+/// The same limit as a part of a small memory. A stalled peer must not take the room that is left above a full tree.
+const QUEUE_PARTS_OF_MEMORY: usize = 16;
+
 /// The size up to which messages are combined into one write.
 const WRITE_BYTES: usize = 256 << 10;
 
@@ -184,12 +187,16 @@ impl Limit {
         match (&self, msg) {
             (_, PeerMsg::Diff { .. } | PeerMsg::Trunc { .. } | PeerMsg::Snap { .. }) => *self = Limit::History,
             // The sync ends here. What still waits is allowed in addition.
-            (Limit::History, PeerMsg::NewLeader { .. }) => *self = Limit::Bytes(waiting.saturating_add(QUEUE_BYTES)),
+            (Limit::History, PeerMsg::NewLeader { .. }) => *self = Limit::Bytes(waiting.saturating_add(queue_bytes())),
             (Limit::History, _) => {}
             (Limit::Bytes(most), _) => return waiting <= *most || waiting - *most <= uncommitted(),
         }
         true
     }
+}
+
+fn queue_bytes() -> usize {
+    QUEUE_BYTES.min(usable_memory() / QUEUE_PARTS_OF_MEMORY)
 }
 
 impl<Q: Send + 'static> Quorum<Q> {
@@ -467,8 +474,8 @@ impl<Q: Send + 'static> Shared<Q> {
         let dropped = Arc::new(Notify::new());
         let awaits_peer = Arc::new(AtomicBool::new(false));
         let limit = Limit::Bytes(match other {
-            Sender::Learner => QUEUE_BYTES,
-            Sender::Leader => QUEUE_BYTES.saturating_add(self.client_memory),
+            Sender::Learner => queue_bytes(),
+            Sender::Leader => queue_bytes().saturating_add(self.client_memory),
         });
         let opening = Queue {
             socket: writer.socket(),
