@@ -95,12 +95,14 @@ class DataCommands(EnsembleTest):
 
     def test_removing_replaced_data_removes_nothing_else(self):
         replaced = [folder / "version-2/replaced-by.1" for folder in (self.data, self.logs)]
-        for folder in replaced:
+        renamed = [self.data / "version-2" / name for name in ("replaced-by.1.keep", "replaced-by.notes")]
+        for folder in replaced + renamed:
             folder.mkdir()
         before = self.files()
 
         self.assertEqual(zebu("purge", "--replaced", self.config).returncode, 0)
         self.assertEqual((self.files(), [folder.exists() for folder in replaced]), (before, [False, False]))
+        self.assertTrue(all(folder.exists() for folder in renamed))
 
     def test_purge_leaves_the_logs_of_another_server(self):
         (self.logs / "version-2/zebu.server").write_text("2\n")

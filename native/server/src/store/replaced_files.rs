@@ -96,6 +96,13 @@ fn names(zxid: Zxid) -> impl Iterator<Item = String> {
     std::iter::once(first.clone()).chain((2_u64..).map(move |number| format!("{first}.{number}")))
 }
 
+/// Whether [`names`] has this one. A folder that an operator has renamed is theirs.
+fn is_own_name(name: &str) -> bool {
+    let Some(rest) = name.strip_prefix(PREFIX) else { return false };
+    let (zxid, number) = rest.split_once('.').unwrap_or((rest, "1"));
+    u64::from_str_radix(zxid, 16).is_ok() && number.parse::<u16>().is_ok()
+}
+
 fn new_unfinished_folder(dir: &Path) -> Result<PathBuf, FileError> {
     let folder = dir.join(UNFINISHED);
     if folder.exists() {
@@ -192,7 +199,7 @@ fn trim(log: &Path) -> io::Result<()> {
 
 /// The folders with data that was set aside in `dir`, by name.
 pub fn folders(dir: &Path) -> Result<Vec<PathBuf>, FileError> {
-    let named = files::listing(dir)?.into_iter().filter(|(name, _)| name.starts_with(PREFIX));
+    let named = files::listing(dir)?.into_iter().filter(|(name, _)| is_own_name(name));
     let mut found: Vec<_> = named.map(|(_, path)| path).filter(|path| path.is_dir()).collect();
     found.sort();
     Ok(found)
