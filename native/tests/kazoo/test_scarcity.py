@@ -53,6 +53,18 @@ class Scarcity(EnsembleTest):
         second.fill()
         self.assertLess(len(second.created), len(first.created) / 8)
 
+    def test_a_restore_that_does_not_fit_can_be_repeated(self):
+        ensemble = self.begin([None])
+        for number in range(4):
+            ensemble.client().create(f"/{number}", os.urandom(1_000_000))
+        ensemble[1].stop()
+        target, config = ensemble.folder / "target", ensemble.folder / "target.cfg"
+        config.write_text(f"dataDir={target}\nclientPort=2181\n")
+        mount_disk(self, target / "version-2", 2)
+
+        self.assertIn("No space left", zebu("restore", ensemble[1].folder, config).stderr)
+        self.assertEqual(list(target.glob("version-2/*")), [])
+
     def test_the_log_keeps_room_to_delete_all_znodes(self):
         client = self.begin([16], **AUTOPURGE).client()
         client.create("/state", value := bytes(4000))

@@ -60,6 +60,8 @@ enum RestoreError {
     Invalid(PathBuf, Unusable),
     #[error("{} is not empty; stop the server and move this directory away first", .0.display())]
     NotEmpty(PathBuf),
+    #[error("{0}. Empty the directory before you try again: {1}")]
+    NotRemoved(String, FileError),
     #[error(
         "server {0} is running; stop all servers first. To repair only one server, start that server with an empty \
          data directory instead. The server then copies the data from the leader"
@@ -84,17 +86,36 @@ fn restore(args: &Args) -> Result<WrittenFile, RestoreError> {
     }
     require_empty(&cfg.data_dir.join("version-2"))?;
     require_empty(&cfg.data_log_dir.join("version-2"))?;
+
     let dirs = Dirs::open(&cfg.data_dir, &cfg.data_log_dir, cfg.id)?;
     // A reconfiguration must get a higher version than the one that the configuration files have.
     let accepted =
         backup.accepted_epoch_at(zebu_server::support::clock::wall_millis()).max(Zxid(cfg.ensemble.version()).epoch());
-    // The epochs come first: with the snapshot alone, new zxids would be lower than those of its znodes.
-    epochs::write(&dirs.snapshots, epochs::ACCEPTED, accepted)?;
-    epochs::write(&dirs.snapshots, epochs::CURRENT, zxid.epoch())?;
-    // Members that were left out of the restore must not take the data for an old copy of theirs.
-    lineage::write(&dirs.snapshots, &Lineage::of_restore(cfg.id, zxid, backup.accepted_epoch(), entropy::seed()))?;
-    snapshots::write(&dirs.snapshots, &tree, cfg.storage.compression)?;
+    let write = || -> Result<(), RestoreError> {
+        // The epochs come first: with the snapshot alone, new zxids would be lower than those of its znodes.
+        epochs::write(&dirs.snapshots, epochs::ACCEPTED, accepted)?;
+        epochs::write(&dirs.snapshots, epochs::CURRENT, zxid.epoch())?;
+        // Members that were left out of the restore must not take the data for an old copy of theirs.
+        lineage::write(&dirs.snapshots, &Lineage::of_restore(cfg.id, zxid, backup.accepted_epoch(), entropy::seed()))?;
+        snapshots::write(&dirs.snapshots, &tree, cfg.storage.compression)?;
+        Ok(())
+    };
+
+    if let Err(error) = write() {
+        empty_again(&dirs).map_err(|left| RestoreError::NotRemoved(error.to_string(), left))?;
+        return Err(error);
+    }
     Ok(WrittenFile { file: dirs.snapshots.join(names::snapshot(zxid, cfg.storage.compression)), ..source })
+}
+
+/// Removes the files of a restore that has failed. A server would take them for data, and the next restore would refuse.
+fn empty_again(dirs: &Dirs) -> Result<(), FileError> {
+    for dir in [&dirs.snapshots, &dirs.logs] {
+        for (_, file) in files::listing(dir)?.into_iter().filter(|(_, path)| path.is_file()) {
+            files::remove(&file)?;
+        }
+    }
+    Ok(())
 }
 
 /// Makes a backup of a data directory, in a temporary file on the disk that gets the data.
