@@ -10,6 +10,7 @@ mod disk;
 mod memory;
 mod monitor;
 mod shortage;
+mod snapshot_sizes;
 mod volumes;
 mod warnings;
 

@@ -1,6 +1,7 @@
 //! The thread that measures the disks and the memory, and purges old files.
 
 use super::memory::{MemoryWatch, room_for_clients};
+use super::snapshot_sizes::SnapshotSizes;
 use super::volumes::{self, Measured, Needs, Volumes};
 use super::warnings::{self, Warnings};
 use super::{Findings, MAX_WAIT, MIN_ALLOWANCE, Restriction, SnapshotAdvice, Space};
@@ -14,12 +15,10 @@ use crate::store::shared_tree::SharedTree;
 use crate::support::files::{self, FileError};
 use crate::support::memory_limit::usable_memory;
 use std::io;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 use tracing::{debug, warn};
-use zebu_protocol::disk::names::Compression;
 use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::server::ReadStore as _;
 
@@ -69,7 +68,7 @@ impl Monitor {
             watched,
             volumes: volumes_of(dirs, cfg),
             purges: Purges { interval: cfg.purge_interval, due: Instant::now(), for_space_at: None },
-            sizes: SnapshotSizes { is_compressed: cfg.compression != Compression::None, newest: None },
+            sizes: SnapshotSizes::new(cfg.compression),
             memory: MemoryWatch::default(),
             warnings: Warnings::default(),
             findings: Findings::default(),
@@ -182,9 +181,10 @@ impl Worker {
     }
 
     fn measure_disks(&mut self, plain_size: u64, znodes: u64) -> Result<Vec<Measured>, FileError> {
-        let newest = files::snapshots(&self.volumes.snapshot_dir)?.pop().map(|(zxid, _, path)| (zxid, path));
-        self.findings.after_snapshot = newest.as_ref().map_or(Zxid::ZERO, |(zxid, _)| *zxid);
-        self.findings.snapshot_bytes = self.sizes.next(newest.map(|(_, path)| path), plain_size);
+        let newest = files::snapshots(&self.volumes.snapshot_dir)?.pop();
+        self.findings.after_snapshot = newest.as_ref().map_or(Zxid::ZERO, |(zxid, ..)| *zxid);
+        self.findings.snapshot_bytes =
+            self.sizes.next(newest.map(|(_, compression, path)| (path, compression)), plain_size);
 
         self.volumes.measure(Needs {
             snapshot: self.findings.snapshot_bytes,
@@ -273,28 +273,5 @@ impl Purges {
             return true;
         }
         is_wanted && self.for_space_at.replace(newest_snapshot) != Some(newest_snapshot)
-    }
-}
-
-/// Predicts the size of a snapshot file.
-struct SnapshotSizes {
-    is_compressed: bool,
-    /// The newest file, its size, and the uncompressed size of the data when it was first seen.
-    newest: Option<(PathBuf, u64, u64)>,
-}
-
-impl SnapshotSizes {
-    /// Data that was added since the newest snapshot is assumed not to compress.
-    fn next(&mut self, newest: Option<PathBuf>, plain: u64) -> u64 {
-        let Some(path) = newest.filter(|_| self.is_compressed) else { return plain };
-        if self.newest.as_ref().is_none_or(|(known, ..)| *known != path) {
-            self.newest = path.metadata().ok().map(|file| (path, file.len(), plain));
-        }
-
-        match self.newest {
-            Some((_, size, then)) if plain >= then => size + (plain - then),
-            Some((_, size, then)) => (u128::from(size) * u128::from(plain) / u128::from(then)).max(1) as u64,
-            None => plain,
-        }
     }
 }

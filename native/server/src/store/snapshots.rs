@@ -355,6 +355,11 @@ pub fn seems_valid(path: &Path, compression: Compression) -> bool {
     tail(path, compression).is_ok_and(|tail| looks_whole(&tail))
 }
 
+/// The size of a snapshot file without compression. It has to be decompressed for that.
+pub(crate) fn plain_size(file: File, compression: Compression) -> io::Result<u64> {
+    io::copy(&mut decompress(BufReader::new(file), compression).take(MAX_UNPACKED), &mut io::sink())
+}
+
 /// The last bytes of the uncompressed content.
 fn tail(path: &Path, compression: Compression) -> io::Result<Vec<u8>> {
     const LENGTH: usize = 5;
