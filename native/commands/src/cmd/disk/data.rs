@@ -1,13 +1,16 @@
 //! `zebu data verify`: checks a data directory and reports what a server would recover from it.
 
 use super::location::Location;
-use super::{CheckStatus, Failed, end, line, log, progress, show, snapshot};
+use super::{CheckStatus, Failed, end, is_gone, line, log, progress, show, snapshot, was_purged};
 use serde_json::{Value, json};
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use zebu_server::store::inspect::{self, Folders, LogFacts, SnapshotFacts, StartError, StartFacts};
 use zebu_server::support::files;
+
+/// How often the recovery is tried beside a server that purges.
+const MAX_ATTEMPTS: usize = 3;
 
 /// Check a data directory of Zebu or Apache ZooKeeper.
 #[derive(Debug, clap::Args)]
@@ -52,7 +55,7 @@ fn verify(out: &mut dyn Write, folders: &Folders, json: bool) -> Result<CheckSta
     let logs = files::logs(&folders.logs).map_err(|e| e.to_string())?;
     let bar = progress(snapshots.len() + logs.len() + 1);
     let (mut sound, mut lines, mut said) = (true, Vec::new(), (Vec::new(), Vec::new()));
-    for (.., path) in snapshots {
+    for (.., path) in snapshots.into_iter().filter(|(.., file)| !was_purged(file, &[])) {
         bar.set_message(path.display().to_string());
         let facts = SnapshotFacts::gather(&path);
         sound &= facts.is_ok();
@@ -60,7 +63,7 @@ fn verify(out: &mut dyn Write, folders: &Folders, json: bool) -> Result<CheckSta
         lines.push(snapshot::text(&path, &facts));
         bar.inc(1);
     }
-    for (_, path) in logs {
+    for (_, path) in logs.into_iter().filter(|(_, file)| !was_purged(file, &[])) {
         bar.set_message(path.display().to_string());
         let facts = LogFacts::gather(&path, |_, _| true).map_err(|e| e.to_string())?;
         sound &= facts.is_sound();
@@ -69,7 +72,7 @@ fn verify(out: &mut dyn Write, folders: &Folders, json: bool) -> Result<CheckSta
         bar.inc(1);
     }
     bar.set_message("recovery");
-    let start = inspect::start(folders);
+    let start = try_start(folders)?;
     bar.finish_and_clear();
     sound &= start.as_ref().is_ok_and(|start| start.diverged.is_none() && start.possible_damage.is_none());
     if json {
@@ -90,6 +93,18 @@ fn verify(out: &mut dyn Write, folders: &Folders, json: bool) -> Result<CheckSta
         }
     }
     Ok(if sound { CheckStatus::Ok } else { CheckStatus::Problem })
+}
+
+/// Tries again if a purge has removed files meanwhile.
+fn try_start(folders: &Folders) -> Result<Result<StartFacts, StartError>, Failed> {
+    for _ in 0..MAX_ATTEMPTS {
+        let logs = files::logs(&folders.logs).map_err(|e| e.to_string())?;
+        let start = inspect::start(folders);
+        if start.is_ok() || !logs.iter().any(|(_, file)| is_gone(file)) {
+            return Ok(start);
+        }
+    }
+    Err("the server purges its files faster than they can be checked; stop it, or check a backup".into())
 }
 
 fn start_text(start: &Result<StartFacts, StartError>) -> String {

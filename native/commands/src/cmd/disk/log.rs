@@ -1,6 +1,6 @@
 //! `zebu log dump`, `zebu log verify` and `zebu log cut`.
 
-use super::{CheckStatus, Failed, Part, cut, end, files_among, line, progress, show, zxid};
+use super::{CheckStatus, Failed, Part, cut, end, files_among, line, progress, show, was_purged, zxid};
 use crate::output::say_error;
 use serde_json::{Value, json};
 use std::io::Write;
@@ -93,7 +93,7 @@ fn dump(
     json: bool,
 ) -> Result<CheckStatus, Failed> {
     let mut status = CheckStatus::Ok;
-    for path in files_among(paths, Part::Logs)? {
+    for path in files_among(paths, Part::Logs)?.into_iter().filter(|file| !was_purged(file, paths)) {
         let mut said = Ok(true);
         let facts = LogFacts::gather(&path, |record, txn| {
             if from.is_some_and(|from| record.zxid < from) {
@@ -140,7 +140,7 @@ fn verify(out: &mut dyn Write, paths: &[PathBuf], json: bool) -> Result<CheckSta
     let logs = files_among(paths, Part::Logs)?;
     let bar = progress(logs.len());
     let mut status = CheckStatus::Ok;
-    for path in logs {
+    for path in logs.into_iter().filter(|file| !was_purged(file, paths)) {
         bar.set_message(path.display().to_string());
         let facts = LogFacts::gather(&path, |_, _| true).map_err(|e| e.to_string())?;
         if !facts.is_sound() {

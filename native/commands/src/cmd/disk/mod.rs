@@ -84,6 +84,19 @@ fn files_among(paths: &[PathBuf], part: Part) -> Result<Vec<PathBuf>, Failed> {
     Ok(found)
 }
 
+/// Whether a file was found in a directory, but a running server has purged it since. Says so.
+fn was_purged(file: &PathBuf, named: &[PathBuf]) -> bool {
+    let is_purged = !named.contains(file) && is_gone(file);
+    if is_purged {
+        say_error!("{}: skipped, since it was removed meanwhile", file.display());
+    }
+    is_purged
+}
+
+fn is_gone(file: &Path) -> bool {
+    file.symlink_metadata().is_err_and(|error| error.kind() == io::ErrorKind::NotFound)
+}
+
 fn files_of(path: &Path, part: Part) -> Result<Vec<PathBuf>, Failed> {
     let Folders { snapshots, logs } = Location::find(path, None).map_err(|e| e.to_string())?.folders;
     let (folder, what, key) = match part {

@@ -1,6 +1,6 @@
 //! `zebu snapshot dump`, `verify`, `diff` and `build`.
 
-use super::{CheckStatus, Failed, Part, end, files_among, line, location, progress, show};
+use super::{CheckStatus, Failed, Part, end, files_among, line, location, progress, show, was_purged};
 use crate::cmd::cli::show::{acl_json, data_json};
 use serde_json::{Value, json};
 use std::io::Write;
@@ -158,7 +158,7 @@ fn verify(out: &mut dyn Write, paths: &[PathBuf], json: bool) -> Result<CheckSta
     let all = files_among(paths, Part::Snapshots)?;
     let bar = progress(all.len());
     let mut status = CheckStatus::Ok;
-    for path in all {
+    for path in all.into_iter().filter(|file| !was_purged(file, paths)) {
         bar.set_message(path.display().to_string());
         let facts = SnapshotFacts::gather(&path);
         if facts.is_err() {

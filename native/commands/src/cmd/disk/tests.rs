@@ -4,6 +4,7 @@ use super::{CheckStatus, data, log, purge, snapshot, zxid};
 use clap::Parser;
 use serde_json::Value;
 use std::fs;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use zebu_protocol::id::Zxid;
 
@@ -18,14 +19,17 @@ enum Command {
 /// Runs a command line and returns its result and its output.
 fn run(words: &[&str]) -> (Result<CheckStatus, String>, String) {
     let mut out = Vec::new();
-    let command = Command::try_parse_from(["zebu"].iter().chain(words)).expect("a command");
-    let result = match command {
-        Command::Log(args) => log::execute(&mut out, args),
-        Command::Snapshot(args) => snapshot::execute(&mut out, args),
-        Command::Data(args) => data::execute(&mut out, args),
-        Command::Purge(args) => purge::execute(&mut out, &args),
-    };
+    let result = run_into(&mut out, words);
     (result, String::from_utf8(out).expect("text"))
+}
+
+fn run_into(out: &mut dyn Write, words: &[&str]) -> Result<CheckStatus, String> {
+    match Command::try_parse_from(["zebu"].iter().chain(words)).expect("a command") {
+        Command::Log(args) => log::execute(out, args),
+        Command::Snapshot(args) => snapshot::execute(out, args),
+        Command::Data(args) => data::execute(out, args),
+        Command::Purge(args) => purge::execute(out, &args),
+    }
 }
 
 fn json(text: &str) -> Vec<Value> {
@@ -159,6 +163,36 @@ fn purge_keeps_what_a_server_may_need() {
         Command::try_parse_from(["zebu", "purge", &dir, "--keep", "2"]).is_err(),
         "at least three are kept, as in Apache's tools"
     );
+}
+
+#[test]
+fn a_check_skips_the_files_that_are_purged_meanwhile() {
+    struct RemoveOnOutput(PathBuf);
+
+    impl Write for RemoveOnOutput {
+        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+            let _ = fs::remove_file(&self.0);
+            Ok(bytes.len())
+        }
+
+        fn flush(&mut self) -> io::Result<()> {
+            Ok(())
+        }
+    }
+
+    for (command, action, first, second) in [
+        ("log", "dump", "log.1", "log.ffff"),
+        ("log", "verify", "log.1", "log.ffff"),
+        ("snapshot", "verify", "snapshot.0", "snapshot.ffff"),
+    ] {
+        let (_folder, dir) = standalone();
+        let own = Path::new(&dir).join("version-2");
+        fs::copy(own.join(first), own.join(second)).expect("copied");
+
+        let result = run_into(&mut RemoveOnOutput(own.join(second)), &[command, action, &dir]);
+        assert_eq!(result, Ok(CheckStatus::Ok), "{command} {action}");
+        assert_ne!(run(&[command, action, &own.join(second).display().to_string()]).0, Ok(CheckStatus::Ok));
+    }
 }
 
 #[test]
