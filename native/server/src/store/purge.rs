@@ -15,24 +15,31 @@ const FREED_AT_ONCE: u64 = 16 << 20;
 /// stay, and every log that may hold a transaction after the oldest of them. Invalid snapshots do not count towards
 /// `retain`.
 pub fn plan(snapshot_dir: &Path, log_dir: &Path, retain: usize) -> Result<Vec<PathBuf>, FileError> {
-    let snapshots = files::snapshots(snapshot_dir)?;
+    let (snapshots, logs) = (files::snapshots(snapshot_dir)?, files::logs(log_dir)?);
+
     // Two snapshots of the same zxid with different compression count as one. Decompression takes time, so no more files
     // are checked than needed.
-    let (mut kept, mut oldest_kept) = (0, None);
-    for (zxid, compression, path) in snapshots.iter().rev() {
-        if kept == retain.max(1) {
-            break;
+    let mut last = None;
+    let complete = snapshots.iter().rev().filter(|(zxid, compression, path)| {
+        let counts = last != Some(*zxid) && snapshots::seems_valid(path, *compression);
+        if counts {
+            last = Some(*zxid);
         }
-        if oldest_kept != Some(*zxid) && snapshots::seems_valid(path, *compression) {
-            (kept, oldest_kept) = (kept + 1, Some(*zxid));
+        counts
+    });
+
+    for (oldest_kept, compression, path) in complete.skip(retain.saturating_sub(1)) {
+        let needed_from = logs.iter().rev().map(|(first, _)| first).find(|first| *first <= oldest_kept);
+        let old_logs = logs.iter().filter(|(first, _)| needed_from.is_some_and(|from| first < from));
+        let old_snapshots = snapshots.iter().filter(|(zxid, ..)| zxid < oldest_kept);
+        let old: Vec<_> = old_logs.map(|(_, path)| path).chain(old_snapshots.map(|(.., path)| path)).cloned().collect();
+
+        // With its logs, this one snapshot is enough for a start, even if the newer ones turn out to be damaged.
+        if old.is_empty() || snapshots::is_intact(path, *compression) {
+            return Ok(old);
         }
     }
-    let Some(oldest_kept) = oldest_kept.filter(|_| kept == retain.max(1)) else { return Ok(Vec::new()) };
-    let logs = files::logs(log_dir)?;
-    let needed_from = logs.iter().rev().map(|(first, _)| *first).find(|first| *first <= oldest_kept);
-    let old_logs = logs.into_iter().filter(|(first, _)| needed_from.is_some_and(|from| *first < from));
-    let old_snapshots = snapshots.into_iter().filter(|(zxid, ..)| *zxid < oldest_kept);
-    Ok(old_logs.map(|(_, path)| path).chain(old_snapshots.map(|(.., path)| path)).collect())
+    Ok(Vec::new())
 }
 
 /// Removes the files of the [`plan`].

@@ -355,6 +355,17 @@ pub fn seems_valid(path: &Path, compression: Compression) -> bool {
     tail(path, compression).is_ok_and(|tail| looks_whole(&tail))
 }
 
+/// Whether all of a snapshot file can be read, and has the right checksums.
+pub(super) fn is_intact(path: &Path, compression: Compression) -> bool {
+    let read_all = || -> Result<(), Unusable> {
+        let file = SnapshotFile::open(path, compression, ReadAhead::Off)?;
+        let mut parts = file.parts()?;
+        while !matches!(parts.next_part()?, SnapshotPart::End(_)) {}
+        Ok(())
+    };
+    read_all().inspect_err(|why| warn!("{} is damaged, so older files are kept: {why}", path.display())).is_ok()
+}
+
 /// The size of a snapshot file without compression. It has to be decompressed for that.
 pub(crate) fn plain_size(file: File, compression: Compression) -> io::Result<u64> {
     io::copy(&mut decompress(BufReader::new(file), compression).take(MAX_UNPACKED), &mut io::sink())

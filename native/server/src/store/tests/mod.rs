@@ -513,6 +513,28 @@ fn purging_keeps_all_files_that_a_start_needs() {
     assert!(!snapshots::seems_valid(&disk.dir().join("snapshot.100000008"), Compression::None));
 }
 
+#[test]
+fn purging_keeps_a_good_snapshot_if_the_newest_are_damaged_inside() {
+    let disk = Disk::new();
+    disk.last().expect("fresh");
+    disk.run(epochs());
+    for n in 1..=8 {
+        disk.run(records([n]));
+        disk.compact(z(n)).expect("made");
+    }
+    for n in 5..=8 {
+        let path = disk.dir().join(format!("snapshot.{:x}", z(n).0));
+        let mut bytes = fs::read(&path).expect("read");
+        bytes[100] ^= 1;
+        fs::write(path, bytes).expect("written");
+    }
+
+    purge::purge(&disk.dir(), &disk.dir(), 3).expect("purged");
+
+    assert_eq!(files::snapshots(&disk.dir()).expect("listed")[0].0, z(4));
+    assert_eq!(last(&disk.recover().expect("enough is left")), z(8));
+}
+
 /// Files of Apache's server. Damaged ones are handled as by Apache's server or more safely.
 mod apache {
     use super::*;
