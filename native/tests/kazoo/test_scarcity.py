@@ -73,6 +73,7 @@ class Scarcity(EnsembleTest):
         with self.assertRaises(BadArgumentsError):
             for _ in range(10_000):
                 client.set("/state", value)
+        wait_for("both steps are logged", lambda: len(self.ensemble.log_lines("WARN refusing")) > 1, patience=10)
 
         self.assertEqual(zebu("cli", "-s", self.ensemble[1].address, "deleteall", "/fill").returncode, 0)
         wait_for("writes go on", lambda: not is_refusing(self.ensemble[1]))

@@ -16,7 +16,8 @@ const DELETE: &str = "delete znodes (`zebu cli largest` finds them)";
 /// Logs shortages at a limited rate.
 #[derive(Debug, Default)]
 pub(super) struct Warnings {
-    warned_at: Option<Instant>,
+    /// When the last warning was logged, and for what.
+    warned: Option<(Instant, Restriction)>,
     /// Whether the last line was a warning.
     is_open: bool,
 }
@@ -24,8 +25,8 @@ pub(super) struct Warnings {
 impl Warnings {
     /// `why` names the cause and the remedy.
     pub fn short(&mut self, restriction: Restriction, why: impl FnOnce() -> String) {
-        if self.warned_at.is_none_or(|at| at.elapsed() >= INTERVAL) {
-            (self.warned_at, self.is_open) = (Some(Instant::now()), true);
+        if self.warned.is_none_or(|(at, before)| at.elapsed() >= INTERVAL || restriction > before) {
+            (self.warned, self.is_open) = (Some((Instant::now(), restriction)), true);
             let allowed = if restriction == Restriction::AllWrites { "reads" } else { "reads, deletes" };
             warn!(
                 "refusing {} with the error BadArguments; {allowed} and sessions go on. {}",
