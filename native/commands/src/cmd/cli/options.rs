@@ -98,7 +98,7 @@ fn take_options(cli: &clap::Command, command: &Command, mut rest: &[String], opt
     line
 }
 
-/// Many commands have a flag `-s` of their own. It names the server only if the line is invalid otherwise.
+/// Many commands have a flag `-s` of their own. It names the server unless zkCli would accept the line as it is.
 fn take_server(line: &mut Vec<String>) -> Option<Found> {
     let flags = line.iter().take_while(|word| *word != "--").count();
     let is_server = |word: &str| !word.starts_with(['/', '-']) && word.parse::<ConnectString>().is_ok();
@@ -106,8 +106,10 @@ fn take_server(line: &mut Vec<String>) -> Option<Found> {
 
     let mut without = line.clone();
     let words: Vec<String> = without.drain(at..at + 2).collect();
-    if is_valid(line) {
-        if words[1].contains([':', ',', '.']) || words[1] == "localhost" {
+    let is_address = words[1].contains([':', ',', '.']) || words[1] == "localhost";
+    let is_unknown_to_zkcli = line[..flags].iter().any(|word| word == "-p");
+    if is_valid(line) && !(is_address && is_unknown_to_zkcli) {
+        if is_address {
             say_error!("-s is a flag of {0} here, and {1} is data; for a server, write -s {1} {0}", line[0], words[1]);
         }
         return None;
@@ -147,6 +149,7 @@ mod tests {
             ("get -s /a -s h:1", "-s h:1 get -s /a"),
             ("create -s h:1 /a", "-s h:1 create /a"),
             ("create /a x -s h:1", "-s h:1 create /a x"),
+            ("create -p /a/b -s h:1", "-s h:1 create -p /a/b"),
             ("set /a -f x -s h:1", "-s h:1 set /a -f x"),
         ] {
             assert_eq!(arranged(given), expected);
@@ -158,6 +161,7 @@ mod tests {
         for line in [
             "-s h:1 set /a -- -server --json",
             "create /a -s h:1",
+            "create -p /a/b -s text",
             "set /a -s h:1",
             "-s h:1 get /a -s h:2",
             "removewatches /a -r",
