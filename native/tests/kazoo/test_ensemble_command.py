@@ -148,6 +148,8 @@ LINES = [
     "{zebu} <>fifo",
     "nohup {zebu}",
     "set -m; {zebu} </dev/null",
+    "cd . && {zebu} </dev/null",
+    "run() {{ {zebu}; echo ended; }}; run",
     "timeout 600 {zebu} --owner $$",
 ]
 AWAIT_ANSWER = "until [ -s answer ]; do sleep 0.05; done"
@@ -197,6 +199,12 @@ def test_it_ends_although_process_1_has_its_session(in_container, tmp_path, line
     run_and_await_orphan = "import os, subprocess, sys; subprocess.run(sys.argv[1:], preexec_fn=os.setpgrp); os.wait()"
     assert in_container(sys.executable, "-c", run_and_await_orphan, "bash", "-c", script(line, is_quick)) == 0
     assert list(tmp_path.iterdir()) == []
+
+
+def test_a_subshell_that_still_works_keeps_it(start, shell_folder):
+    work = f"{script('{zebu}', is_quick=False)}; sleep 1; kill -0 $! && echo running"
+    shell = start("bash", "-c", f"({work}) &", cwd=shell_folder, start_new_session=True)
+    assert shell.stdout.read().endswith("running\n")
 
 
 def test_the_script_of_a_container_can_use_it(in_container):

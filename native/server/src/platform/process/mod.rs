@@ -1,6 +1,8 @@
 //! Starts and controls processes.
 
 #[cfg(unix)]
+mod subshell;
+#[cfg(unix)]
 mod unix;
 #[cfg(windows)]
 mod windows;

@@ -1,6 +1,6 @@
 //! Processes on Linux and macOS.
 
-use super::Signal;
+use super::{Signal, subshell};
 use nix::errno::Errno;
 use nix::sys::signal::{self, SIGCONT, SIGKILL, SIGSTOP, SIGTERM};
 use nix::sys::stat::{SFlag, fstat, stat};
@@ -16,26 +16,36 @@ pub fn run_main(main: impl FnOnce() -> ExitCode) -> ExitCode {
     main()
 }
 
-/// The process that has started this one. `None` if it had ended before it was looked for.
-pub struct Parent(Option<Pid>);
+/// The process that has started this one.
+pub struct Parent {
+    /// `None` if it had ended before it was looked for.
+    pid: Option<Pid>,
+    /// If it is a subshell: the shell from which it was forked, unless that had ended too.
+    shell: Option<Pid>,
+}
 
 impl Parent {
     /// Call this early: an orphan gets another parent.
     pub fn find() -> io::Result<Parent> {
-        Ok(Parent(Some(getppid()).filter(|parent| !has_adopted_this(*parent))))
+        let parent = getppid();
+        let shell = subshell::forked_from(parent).filter(|shell| !has_adopted(*shell, parent));
+        Ok(Parent { pid: Some(parent).filter(|parent| !has_adopted(*parent, Pid::this())), shell })
     }
 
-    /// Whether it has not ended.
+    /// Whether it has not ended. The subshell of `cd folder && zebu ensemble &` ends only with this process, so its shell
+    /// counts instead.
     pub fn is_running(&self) -> bool {
-        Some(getppid()) == self.0
+        let parent = getppid();
+        let is_left_behind = subshell::forked_from(parent).is_some_and(|shell| Some(shell) != self.shell);
+        Some(parent) == self.pid && !(is_left_behind && subshell::waits_only_for_this(parent))
     }
 }
 
 /// The system doesn't tell who started a process. But a child has its parent's session and group, unless it leads its own.
-fn has_adopted_this(parent: Pid) -> bool {
-    let own = Pid::this();
-    let differs = |id: fn(Option<Pid>) -> nix::Result<Pid>| match (id(None), id(Some(parent))) {
-        (Ok(ours), Ok(theirs)) => ours != own && ours != theirs,
+/// `child` is this process or its subshell.
+fn has_adopted(parent: Pid, child: Pid) -> bool {
+    let differs = |id: fn(Option<Pid>) -> nix::Result<Pid>| match (id(Some(child)), id(Some(parent))) {
+        (Ok(ours), Ok(theirs)) => ours != child && ours != theirs,
         _ => false,
     };
     // The later commands of a pipeline are in the group of the first.
@@ -45,7 +55,7 @@ fn has_adopted_this(parent: Pid) -> bool {
 
     // Process 1 puts its own child into another group as a service manager, which reads the output, or as the shell of a
     // container, which has a terminal.
-    parent.as_raw() == 1 && getpgid(None) != getpgid(Some(parent)) && !is_output_read() && !has_terminal()
+    parent.as_raw() == 1 && getpgid(Some(child)) != getpgid(Some(parent)) && !is_output_read() && !has_terminal()
 }
 
 fn is_output_read() -> bool {
