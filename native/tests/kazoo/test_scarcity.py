@@ -3,9 +3,10 @@
 import json
 import os
 import pathlib
+import signal
 
 from command_line import zebu
-from ensemble import PATIENCE, Ensemble, EnsembleTest, wait_for
+from ensemble import PATIENCE, Ensemble, EnsembleTest, synced, wait_for
 from kazoo.exceptions import BadArgumentsError, NodeExistsError
 from kazoo.security import make_acl
 from scarcity import Filler, is_refusing, mount_disk
@@ -119,6 +120,22 @@ class Scarcity(EnsembleTest):
         client.create("/more", value)
         leader.wait_for_log("the other server is not reading")
         self.assertEqual(ensemble.log_lines("is short of memory"), [])
+
+    def test_a_follower_that_is_behind_makes_room_while_it_catches_up(self):
+        ensemble = self.begin([32, None, None], syncLimit=100, **{"snapshot.compression.method": "gz"}, **AUTOPURGE)
+        ensemble[1].stop()
+        ensemble.leader()
+        ensemble.start()
+        client, value = ensemble.client(ensemble.leader()), os.urandom(500_000)
+        for path in "/state", "/a", "/b":
+            client.create(path, value)
+
+        ensemble[1].pause()
+        for _ in range(100):
+            client.set("/state", value)
+        ensemble[1].process.send_signal(signal.SIGCONT)
+
+        self.assertEqual(synced(ensemble.client(ensemble[1])).exists("/state").version, 100)
 
     def test_a_small_tree_is_updated_without_end(self):
         client = self.begin([40], **AUTOPURGE).client()

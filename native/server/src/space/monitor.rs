@@ -156,6 +156,7 @@ impl Worker {
 
         let on_disk = disks.iter().map(|one| one.outlook.headroom.unsigned_abs()).min().unwrap_or(u64::MAX);
         self.limit_clients(on_disk, resident, limit);
+        self.watched.backlog.set_log_room(disks.iter().map(|one| one.disk.log_room()).min().unwrap_or(u64::MAX));
 
         let headroom = on_disk.min(memory.headroom);
         let parts = if self.findings.advice == SnapshotAdvice::Now { PACED_HEADROOM_PARTS } else { HEADROOM_PARTS };

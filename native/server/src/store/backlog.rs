@@ -3,7 +3,7 @@
 use crate::support::memory_limit::queue_limit;
 use parking_lot::Mutex;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::SeqCst};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 use tracing::{info, warn};
@@ -20,6 +20,12 @@ const LEARNERS_READ_FACTOR: usize = 8;
 
 /// The time between two looks at whether the disk hangs.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+
+/// A learner reads at least this many bytes per second. Its early snapshots need new transactions.
+const MIN_LEADER_RATE: u64 = 256 << 10;
+
+/// A shorter pause than this is left out.
+const MIN_PAUSE: Duration = Duration::from_millis(2);
 
 /// Where writes come from.
 #[derive(Clone, Copy, Debug)]
@@ -42,13 +48,21 @@ pub struct DiskBacklog {
     bytes: AtomicUsize,
     hangs: AtomicBool,
     synced: Notify,
+    /// The bytes of log that the disk can take before snapshots have to make room.
+    log_room: AtomicU64,
 }
 
 impl DiskBacklog {
     /// An empty backlog. The disk counts as hung if it completes nothing for `sync_time`.
     pub fn new(sync_time: Duration) -> DiskBacklog {
-        let (progress_at, synced) = (Mutex::new(Instant::now()), Notify::new());
-        DiskBacklog { sync_time, progress_at, bytes: AtomicUsize::new(0), hangs: AtomicBool::new(false), synced }
+        DiskBacklog {
+            sync_time,
+            progress_at: Mutex::new(Instant::now()),
+            bytes: AtomicUsize::new(0),
+            hangs: AtomicBool::new(false),
+            synced: Notify::new(),
+            log_room: AtomicU64::new(u64::MAX),
+        }
     }
 
     /// The approximate memory of the unsynced records.
@@ -85,6 +99,21 @@ impl DiskBacklog {
                 return;
             }
             synced.await;
+        }
+    }
+
+    /// Says how many bytes of log fit, until the next call.
+    pub fn set_log_room(&self, bytes: u64) {
+        self.log_room.store(bytes, SeqCst);
+    }
+
+    /// Waits after these bytes from the leader, so that they can't fill the log's room in less than a second. A learner
+    /// that is behind gets writes that are committed already, so it can't refuse them.
+    pub async fn pace(&self, bytes: usize) {
+        let rate = self.log_room.load(SeqCst).max(MIN_LEADER_RATE);
+        let pause = Duration::from_micros(bytes as u64 * 1_000_000 / rate);
+        if pause >= MIN_PAUSE {
+            tokio::time::sleep(pause).await;
         }
     }
 

@@ -558,7 +558,9 @@ impl<Q: Send + 'static> Shared<Q> {
             };
             if !packets.is_empty() {
                 retention.detach(&mut packets, &mut buf);
+                let proposed = packets.iter().map(proposed_bytes).sum();
                 self.mailbox.push_all(packets.drain(..));
+                self.disk.pace(proposed).await;
                 self.mailbox.room().await;
                 self.disk.room_for(source).await;
                 reported = Instant::now();
@@ -586,6 +588,14 @@ impl<Q: Send + 'static> Shared<Q> {
                 Err(e) => return Err(e.to_string()),
             }
         }
+    }
+}
+
+/// What a packet adds to a learner's log.
+fn proposed_bytes(packet: &Input) -> usize {
+    match packet {
+        Input::Packet { msg: PeerMsg::Proposal { txn, .. } | PeerMsg::Inform { txn, .. }, .. } => txn.len(),
+        _ => 0,
     }
 }
 

@@ -87,6 +87,14 @@ impl Disk {
         (3 * self.snapshot - kept).max(0) + self.snapshot + self.floor()
     }
 
+    /// How far the log can grow before the next snapshot no longer fits.
+    pub fn log_room(&self) -> u64 {
+        // If it doesn't fit anyway, nothing is gained by leaving room for it.
+        let above_reserve = self.free - self.reserve;
+        let room = if above_reserve < self.snapshot { above_reserve } else { above_reserve - self.snapshot };
+        if self.has_logs { room.max(0).unsigned_abs() } else { u64::MAX }
+    }
+
     /// Deletes are the way out of a shortage, so their log must fit. With room for three snapshots, it can be purged.
     fn room_for_deletes(&self) -> i64 {
         self.deletes.min(3 * self.snapshot)
