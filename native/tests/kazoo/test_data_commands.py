@@ -104,6 +104,12 @@ class DataCommands(EnsembleTest):
         self.assertEqual((self.files(), [folder.exists() for folder in replaced]), (before, [False, False]))
         self.assertTrue(all(folder.exists() for folder in renamed))
 
+    def test_a_backup_does_not_pass_for_a_snapshot(self):
+        before = self.files()
+        done = zebu("backup", self.data / "version-2/snapshot.202601010200", "--from", self.config)
+        self.assertEqual((done.returncode, self.files()), (1, before))
+        self.assertEqual(zebu("backup", self.data / "snapshot.202601010200", "--from", self.config).returncode, 0)
+
     def test_purge_leaves_the_logs_of_another_server(self):
         (self.logs / "version-2/zebu.server").write_text("2\n")
         before = list(self.logs.glob("version-2/log.*"))

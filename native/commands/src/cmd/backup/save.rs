@@ -14,6 +14,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
+use zebu_protocol::disk::names;
 use zebu_protocol::id::Zxid;
 use zebu_server::config_file::JavaArgs;
 use zebu_server::platform::file::SyncExt as _;
@@ -87,6 +88,8 @@ enum SaveError {
     Exists(PathBuf),
     #[error("{} is not a regular file; give the name of a new file", .0.display())]
     NotAFile(PathBuf),
+    #[error("a server would take {} for one of its own files; choose another directory or name", .0.display())]
+    AmongDataFiles(PathBuf),
     #[error(transparent)]
     Identity(#[from] AuthFileError),
     #[error("{0}")]
@@ -117,7 +120,18 @@ pub fn run(args: &Args) -> ExitCode {
     outcome::print("backup", save(args), args.json)
 }
 
+/// In `snapshot.20260101`, a start or a purge would read the date as the newest zxid.
+fn is_among_data_files(file: &Path) -> bool {
+    let (name, folder) = (file.file_name().unwrap_or_default().to_string_lossy(), files::folder_of(file));
+    names::parse(&name).is_some()
+        && folder.canonicalize().is_ok_and(|folder| folder.ends_with("version-2"))
+        && files::data_files(folder).is_ok_and(|found| !found.is_empty())
+}
+
 fn save(args: &Args) -> Result<WrittenFile, SaveError> {
+    if is_among_data_files(&args.file) {
+        return Err(SaveError::AmongDataFiles(args.file.clone()));
+    }
     match args.file.symlink_metadata() {
         Ok(found) if !found.is_file() => return Err(SaveError::NotAFile(args.file.clone())),
         Ok(_) if !args.overwrite => return Err(SaveError::Exists(args.file.clone())),
