@@ -87,6 +87,12 @@ class DataCommands(EnsembleTest):
                     self.assertNotEqual(done.returncode, 0, f"{command} {source}")
                     self.assertRegex(done.stderr, f"{part}.*zoo.cfg", f"{command} {source}")
 
+    def test_without_zebus_marker_each_still_mentions_the_logs(self):
+        for marker in self.data.glob("version-2/zebu.*"):
+            marker.unlink()
+        for command in COMMANDS.keys() - {"snapshot verify"}:
+            self.assertRegex(self.run_on(command, self.data).stderr, "(?i)log", command)
+
     def test_purge_keeps_as_many_snapshots_as_the_server(self):
         self.assertEqual(zebu("purge", self.config).returncode, 0)
         self.assertEqual(len(list(self.data.glob("version-2/snapshot.*"))), KEPT)

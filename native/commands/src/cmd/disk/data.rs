@@ -2,6 +2,7 @@
 
 use super::location::Location;
 use super::{CheckStatus, Failed, end, is_gone, line, log, progress, show, snapshot, was_purged};
+use crate::output::say_error;
 use serde_json::{Value, json};
 use std::io::Write;
 use std::path::PathBuf;
@@ -46,6 +47,10 @@ pub(super) fn execute(out: &mut dyn Write, args: Args) -> Result<CheckStatus, Fa
     let location = Location::find(&dir, log_dir.as_deref()).map_err(|e| e.to_string())?;
     location.require_whole().map_err(|e| e.to_string())?;
 
+    // Apache's server leaves no marker that would prove it.
+    if location.retain.is_none() && files::logs(&location.folders.logs).is_ok_and(|all| all.is_empty()) {
+        say_error!("zebu data: found no log; if the server has a dataLogDir, give its zoo.cfg");
+    }
     verify(out, &location.folders, json)
 }
 
