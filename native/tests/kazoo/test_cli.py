@@ -381,6 +381,13 @@ class Commands(SharedEnsembleTest):
         self.assertEqual(shell.end(), 0)
         self.assertIsNone(synced(self.client).get(f"{self.top}/pasted")[0])
 
+    def test_lines_that_are_typed_ahead_all_run(self):
+        shell = Terminal(self.leader, "")
+        shell.expect(r"0\] ")
+        shell.type(f"create {self.top}/one\ncreate {self.top}/two\nquit\n")
+        self.assertEqual(shell.end(), 0)
+        self.assertEqual(sorted(synced(self.client).get_children(self.top)), ["one", "two"])
+
     def test_ctrl_c_ends_the_wait_for_a_named_pipe(self):
         os.mkfifo(pipe := self.ensemble.folder / "pipe")
         shell = Terminal(self.leader, "")
