@@ -50,7 +50,7 @@ def cli(server, *words, script=None, history=""):
 class Terminal:
     """The shell in a terminal of its own."""
 
-    def __init__(self, server, history):
+    def __init__(self, server, history, output=None):
         self.text = ""
         self.seen = 0
         pid, self.fd = pty.fork()
@@ -58,6 +58,8 @@ class Terminal:
             # Wide enough that no line is broken.
             fcntl.ioctl(0, termios.TIOCSWINSZ, struct.pack("HHHH", 50, 250, 0, 0))
             os.environ.update(ZEBU_CLI_HISTORY=str(history), TERM="xterm")
+            if output:
+                os.dup2(os.open(output, os.O_WRONLY | os.O_CREAT), 1)
             os.execv(os.environ["ZEBU"], ["zebu", "cli", "-s", server])
         self.pid = pid
 
@@ -387,6 +389,12 @@ class Commands(SharedEnsembleTest):
         shell.type(f"create {self.top}/one\ncreate {self.top}/two\nquit\n")
         self.assertEqual(shell.end(), 0)
         self.assertEqual(sorted(synced(self.client).get_children(self.top)), ["one", "two"])
+
+    def test_redirected_output_has_no_prompts(self):
+        shell = Terminal(self.leader, "", output := self.ensemble.folder / "output")
+        shell.expect(r"0\] ")
+        shell.type("sync /\nquit\n")
+        self.assertEqual((shell.end(), output.read_text()), (0, "Sync is OK\n"))
 
     def test_ctrl_c_ends_the_wait_for_a_named_pipe(self):
         os.mkfifo(pipe := self.ensemble.folder / "pipe")

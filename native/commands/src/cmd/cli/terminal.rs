@@ -7,7 +7,8 @@ use super::shell::{LineResult, Shell};
 use super::words;
 use rustyline::error::ReadlineError;
 use rustyline::history::FileHistory;
-use rustyline::{CompletionType, Config, Editor, ExternalPrinter as _};
+use rustyline::{Behavior, CompletionType, Config, Editor, ExternalPrinter as _};
+use std::io::{self, IsTerminal as _};
 use std::path::PathBuf;
 use std::time::Duration;
 use tokio::runtime::Runtime;
@@ -21,7 +22,9 @@ const PROMPT_WAIT: Duration = Duration::from_secs(1);
 
 /// Reads commands from the terminal until the user leaves. Returns whether the last one succeeded.
 pub fn run(shell: &mut Shell, runtime: &Runtime) -> Result<bool, Failure> {
-    let config = Config::builder().completion_type(CompletionType::List).auto_add_history(false);
+    // With `zebu cli | tee log`, the prompt stays in the terminal.
+    let config = Config::builder().behavior(Behavior::PreferTerm);
+    let config = config.completion_type(CompletionType::List).auto_add_history(false);
     let config = config.max_history_size(MAX_HISTORY).map(|config| config.build()).unwrap_or_default();
     let mut editor = Editor::<Helper, FileHistory>::with_config(config)
         .map_err(|error| Failure::Rule(format!("can't use the terminal: {error}")))?;
@@ -31,8 +34,10 @@ pub fn run(shell: &mut Shell, runtime: &Runtime) -> Result<bool, Failure> {
         // There is no file on the first run.
         let _ = editor.load_history(file);
     }
-    // This fails if standard output is no terminal. Events then go there as in a script.
-    if let Ok(mut printer) = editor.create_external_printer() {
+    // If standard output is no terminal, events go there as in a script.
+    if io::stdout().is_terminal()
+        && let Ok(mut printer) = editor.create_external_printer()
+    {
         // Nobody sees the events if the terminal is closed.
         shell.events.order(Order::Use(Box::new(move |text| drop(printer.print(text)))));
     }
