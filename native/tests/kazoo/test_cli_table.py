@@ -425,7 +425,7 @@ def test_options_for_tls_and_sasl(own, tmp_path):
     mine, _ = authority.issue("me", (NameOID.COMMON_NAME, "me"), password="secret")
     module = "org.apache.zookeeper.server.auth.DigestLoginModule required"
     users = f'Server {{ {module} user_bob="secret"; }};\nClient {{ {module} username="bob" password="secret"; }};\n'
-    jaas, password = file("jaas", users), file("password", "secret\r\n")
+    jaas, password = file("jaas", users), file("password", "\ufeffsecret\r\n")
     tls = {"ssl.keyStore.location": store, "ssl.trustStore.location": authority.path}
     sasl = {"java.security.auth.login.config": jaas}
     _, sh = own(size=1, secureClientPort=port, secureClientPortAddress="127.0.0.1", **tls, **sasl)

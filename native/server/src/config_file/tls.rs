@@ -71,8 +71,8 @@ impl Store {
     /// The password file can't be read.
     pub fn current_password(&self) -> Result<Option<Secret>, ConfigError> {
         let Some(file) = &self.password_file else { return Ok(self.password.clone()) };
-        match std::fs::read_to_string(file) {
-            Ok(text) => Ok(Some(Secret::new(text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n'])))),
+        match super::text::read(file) {
+            Ok(text) => Ok(Some(Secret::new(text.trim_end_matches(['\r', '\n'])))),
             Err(error) => Err(ConfigError::Unreadable { file: file.into(), error }),
         }
     }

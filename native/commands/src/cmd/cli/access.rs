@@ -3,7 +3,6 @@
 
 use super::client_configuration;
 use crate::output::say_error;
-use std::fs;
 use std::path::{Path, PathBuf};
 use zebu_client::client::SaslUser;
 use zebu_protocol::config::Secret;
@@ -114,6 +113,6 @@ impl Access {
 
 /// Reads a password from a file that holds nothing else, except perhaps a newline at its end.
 fn password(file: &Path) -> Result<Secret, String> {
-    let text = fs::read_to_string(file).map_err(|e| format!("can't read {}: {e}", file.display()))?;
+    let text = config_file::read_text(file).map_err(|e| format!("can't read {}: {e}", file.display()))?;
     Ok(Secret::new(text.strip_suffix('\n').map_or(&*text, |line| line.strip_suffix('\r').unwrap_or(line))))
 }

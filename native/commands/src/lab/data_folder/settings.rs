@@ -80,7 +80,7 @@ fn with_nearby_config(folders: Folders) -> Result<(Folders, Option<ConfigFile>),
 }
 
 fn my_id(file: PathBuf) -> Result<Option<ServerId>, DataFolderError> {
-    match fs::read_to_string(&file).map(|text| text.trim().parse()) {
+    match zebu_server::config_file::read_text(&file).map(|text| text.trim().parse()) {
         Ok(Ok(id)) => Ok(Some(ServerId(id))),
         Ok(Err(_)) => Err(DataFolderError::Setting { file, key: "the server id", expected: "a number" }),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
