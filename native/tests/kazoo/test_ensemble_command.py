@@ -211,12 +211,13 @@ def test_the_script_of_a_container_can_use_it(in_container):
     assert in_container("bash", "-c", script("{zebu} </dev/null", is_quick=False)) == 0
 
 
-def test_it_ends_although_nobody_reads_its_answers(start, tmp_path):
+@pytest.mark.parametrize("end", [subprocess.Popen.terminate, lambda zebu: zebu.stdin.close()], ids=["signal", "input"])
+def test_it_ends_although_nobody_reads_its_answers(start, tmp_path, end):
     zebu = start(os.environ["ZEBU"], "ensemble", "1")
     print("status\n" * 5000, file=zebu.stdin, flush=True)
     assert zebu.stdout.readline()
     time.sleep(1)
-    zebu.terminate()
+    end(zebu)
     assert (zebu.wait(60), list(tmp_path.iterdir())) == (0, [])
 
 

@@ -9,16 +9,13 @@ use request::{Request, RequestError};
 use serde_json::{Value, json};
 use std::io;
 use std::process::ExitCode;
-use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
+use std::sync::mpsc::{self, Receiver, Sender};
 use std::thread;
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
-use user::User;
+use user::{News, User};
 use zebu_server::platform::signals::{self, StopSignals};
 use zebu_server::{Ensemble, EnsembleBuilder};
-
-/// How often to look whether the user's process still runs.
-const USER_CHECK: Duration = Duration::from_millis(200);
 
 /// How long the servers get to stop. They may be in an election, or blocked by an output that nobody reads.
 const MAX_STOP_TIME: Duration = Duration::from_secs(5);
@@ -102,18 +99,15 @@ fn serve(args: Args) -> Result<(), Failure> {
         return Err(Failure::NoUser(args.owner.map_or("the parent process".into(), |pid| format!("process {pid}"))));
     }
 
-    let ((requests, lines), (ending, end)) = (mpsc::channel(), mpsc::channel());
-    let on_signal = ending.clone();
-    signals::watch(StopSignals::with_fatal_hangup, move |_| _ = on_signal.send(()))?;
-    user::forward_input(requests.clone())?;
+    let ((requests, lines), (news, watched)) = (mpsc::channel(), mpsc::channel());
+    let on_signal = news.clone();
+    signals::watch(StopSignals::with_fatal_hangup, move |_| _ = on_signal.send(News::End))?;
+    user::forward_input(requests.clone(), news.clone())?;
 
     let folder = TempDir::with_prefix("zebu-").map_err(Failure::Folder)?;
     let builder = builder(&args).in_folder(folder.path());
-    let control =
-        thread::Builder::new().name("zebu-ensemble".into()).spawn(move || control(builder, &lines, &ending))?;
-    while end.recv_timeout(USER_CHECK) == Err(RecvTimeoutError::Timeout) && user.is_running() && !control.is_finished()
-    {
-    }
+    let control = thread::Builder::new().name("zebu-ensemble".into()).spawn(move || control(builder, &lines, &news))?;
+    user::await_end(&watched, || user.is_running() && !control.is_finished());
 
     // The thread may have ended already.
     let _ = requests.send(None);
@@ -130,11 +124,12 @@ fn builder(args: &Args) -> EnsembleBuilder {
     args.settings.iter().fold(builder, |builder, (key, value)| builder.setting(key, value))
 }
 
-/// Starts the servers and answers requests. Reports to `ending` before it stops them.
-fn control(builder: EnsembleBuilder, lines: &Receiver<Option<String>>, ending: &Sender<()>) -> Result<(), Failure> {
+/// Starts the servers and answers requests. Reports its progress to `news`.
+fn control(builder: EnsembleBuilder, lines: &Receiver<Option<String>>, news: &Sender<News>) -> Result<(), Failure> {
     let mut ensemble = builder.start()?;
     let mut answer = describe(&mut ensemble)?;
     while try_line(format_args!("{answer}")).map_err(Failure::Console)? {
+        let _ = news.send(News::Answered);
         let Ok(Some(line)) = lines.recv() else { break };
         answer = match execute(&line, &mut ensemble) {
             Ok(Some(answer)) => answer,
@@ -144,7 +139,7 @@ fn control(builder: EnsembleBuilder, lines: &Receiver<Option<String>>, ending: &
     }
 
     // The main thread may have noticed the end first.
-    let _ = ending.send(());
+    let _ = news.send(News::End);
     Ok(())
 }
 
