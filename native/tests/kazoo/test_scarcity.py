@@ -14,6 +14,11 @@ from scarcity import Filler, is_refusing, mount_disk
 AUTOPURGE = {"autopurge.purgeInterval": 1}
 
 
+def peak_kib(server):
+    status = pathlib.Path(f"/proc/{server.process.pid}/status").read_text()
+    return int(status.partition("VmHWM:")[2].split()[0])
+
+
 class Scarcity(EnsembleTest):
     def begin(self, disks, observers=0, **settings):
         """One server for each size of a disk in MiB; None for a large disk."""
@@ -105,8 +110,20 @@ class Scarcity(EnsembleTest):
 
         self.assertTrue(ensemble.log_lines("is short of memory"))
         for server in ensemble.servers.values():
-            status = pathlib.Path(f"/proc/{server.process.pid}/status").read_text()
-            self.assertLess(int(status.partition("VmHWM:")[2].split()[0]), limit_kib)
+            self.assertLess(peak_kib(server), limit_kib)
+
+    def test_a_start_does_not_copy_the_znodes_that_the_log_deletes(self):
+        ensemble = self.begin([None], forceSync="no")
+        server, client, value = ensemble[1], ensemble.client(), os.urandom(500_000)
+        for number in range(200):
+            client.create(f"/{number}", value)
+        for number in range(200):
+            client.delete(f"/{number}")
+        before = peak_kib(server)
+
+        server.stop()
+        ensemble.start()
+        self.assertLess(peak_kib(server), before + (50 << 10))
 
     def test_a_paused_follower_does_not_take_the_memory_of_its_leader(self):
         ensemble = self.begin([None, None, None], memoryLimitInKb=128 << 10, forceSync="no", syncLimit=100)

@@ -185,6 +185,15 @@ impl Node {
         node
     }
 
+    /// A copy without children and with the open ACL. It shares long data, so it needs little memory.
+    pub(super) fn bare_copy(&self) -> Node {
+        let mut copy = Node { acl: super::acl::OPEN, ..self.clone() };
+        if let Some(extra) = &mut copy.extra {
+            extra.children = None;
+        }
+        copy
+    }
+
     pub(super) fn path_bytes(&self) -> &[u8] {
         self.split().0
     }

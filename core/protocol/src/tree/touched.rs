@@ -1,7 +1,7 @@
 //! Determines which znodes some transactions can read or change. To bring a snapshot up to date, only these have to be
 //! in memory.
 
-use super::{Node, Tree, Walk, acl, digest, path};
+use super::{Tree, Walk, digest, path};
 use crate::id::SessionId;
 use crate::wire::snapshot_body::SnapshotNode;
 use crate::wire::txn::{Txn, TxnBody};
@@ -149,7 +149,7 @@ impl Touched {
             {
                 parent.children_mut().insert(name);
             }
-            part.insert(path, Node::new(path, node.data_now().as_ref(), acl::OPEN, node.stored_stat(), tree.kinds));
+            part.insert(path, node.bare_copy());
         }
         Tree { digest: tree.digest, ..part }
     }
