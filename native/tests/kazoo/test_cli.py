@@ -419,7 +419,7 @@ class Failover(OwnEnsembleTest):
         shell.type("create -e /mine\n")
         shell.expect(r"1\] ")
         server.pause()
-        shell.type("ls -R /\n")
+        shell.type("\x1b[200~ls -R /\ndelete /mine\x1b[201~\ndelete /mine\n")
         time.sleep(0.5)
         shell.type("\x03")
         shell.expect(r"interrupted(?s:.*)2\] ")

@@ -20,26 +20,15 @@ const MAX_HISTORY: usize = 1000;
 /// How long a prompt waits for a session, since it can't change once it is shown.
 const PROMPT_WAIT: Duration = Duration::from_secs(1);
 
+type LineEditor = Editor<Helper, FileHistory>;
+
 /// Reads commands from the terminal until the user leaves. Returns whether the last one succeeded.
 pub fn run(shell: &mut Shell, runtime: &Runtime) -> Result<bool, Failure> {
-    // With `zebu cli | tee log`, the prompt stays in the terminal.
-    let config = Config::builder().behavior(Behavior::PreferTerm);
-    let config = config.completion_type(CompletionType::List).auto_add_history(false);
-    let config = config.max_history_size(MAX_HISTORY).map(|config| config.build()).unwrap_or_default();
-    let mut editor = Editor::<Helper, FileHistory>::with_config(config)
-        .map_err(|error| Failure::Rule(format!("can't use the terminal: {error}")))?;
-
+    let mut editor = new_editor(shell)?;
     let file = history_file();
     if let Some(file) = &file {
         // There is no file on the first run.
         let _ = editor.load_history(file);
-    }
-    // If standard output is no terminal, events go there as in a script.
-    if io::stdout().is_terminal()
-        && let Ok(mut printer) = editor.create_external_printer()
-    {
-        // Nobody sees the events if the terminal is closed.
-        shell.events.order(Order::Use(Box::new(move |text| drop(printer.print(text)))));
     }
     if let Ok(Err(failure)) = runtime.block_on(tokio::time::timeout(PROMPT_WAIT, shell.session.reach_server())) {
         shell.fail("connect", &failure);
@@ -54,11 +43,25 @@ pub fn run(shell: &mut Shell, runtime: &Runtime) -> Result<bool, Failure> {
     good
 }
 
-fn read_commands(
-    editor: &mut Editor<Helper, FileHistory>,
-    shell: &mut Shell,
-    runtime: &Runtime,
-) -> Result<bool, Failure> {
+fn new_editor(shell: &Shell) -> Result<LineEditor, Failure> {
+    // With `zebu cli | tee log`, the prompt stays in the terminal.
+    let config = Config::builder().behavior(Behavior::PreferTerm);
+    let config = config.completion_type(CompletionType::List).auto_add_history(false);
+    let config = config.max_history_size(MAX_HISTORY).map(|config| config.build()).unwrap_or_default();
+    let mut editor =
+        LineEditor::with_config(config).map_err(|error| Failure::Rule(format!("can't use the terminal: {error}")))?;
+
+    // If standard output is no terminal, events go there as in a script.
+    if io::stdout().is_terminal()
+        && let Ok(mut printer) = editor.create_external_printer()
+    {
+        // Nobody sees the events if the terminal is closed.
+        shell.events.order(Order::Use(Box::new(move |text| drop(printer.print(text)))));
+    }
+    Ok(editor)
+}
+
+fn read_commands(editor: &mut LineEditor, shell: &mut Shell, runtime: &Runtime) -> Result<bool, Failure> {
     let mut good = true;
     loop {
         runtime.block_on(shell.session.await_opening(PROMPT_WAIT));
@@ -78,24 +81,37 @@ fn read_commands(
                 let _ = editor.add_history_entry(line);
             }
             match runtime.block_on(until_interrupted(shell, line)) {
-                LineResult::Done => good = true,
-                LineResult::Failed => good = false,
-                LineResult::Nothing => {}
-                LineResult::Quit => return Ok(good),
+                Some(LineResult::Done) => good = true,
+                Some(LineResult::Failed) => good = false,
+                Some(LineResult::Nothing) => {}
+                Some(LineResult::Quit) => return Ok(good),
+                None => {
+                    good = false;
+                    discard_waiting_lines(editor, shell)?;
+                    break;
+                }
             }
         }
     }
 }
 
-/// Ctrl-C ends a long command, and keeps the session.
-async fn until_interrupted(shell: &mut Shell, line: &str) -> LineResult {
+/// Ctrl-C ends a long command, and keeps the session. The result is `None` then.
+async fn until_interrupted(shell: &mut Shell, line: &str) -> Option<LineResult> {
     tokio::select! {
-        result = shell.line(line) => result,
+        result = shell.line(line) => Some(result),
         Ok(()) = tokio::signal::ctrl_c() => {
             shell.fail("", &Failure::Rule("interrupted; requests that were sent may still be executed".into()));
-            LineResult::Failed
+            None
         }
     }
+}
+
+/// An editor has no way to forget what it has read ahead, so a new one takes over its history.
+fn discard_waiting_lines(editor: &mut LineEditor, shell: &Shell) -> Result<(), Failure> {
+    let mut fresh = new_editor(shell)?;
+    std::mem::swap(fresh.history_mut(), editor.history_mut());
+    *editor = fresh;
+    Ok(())
 }
 
 /// Whether a line may contain a password. Such lines are not kept in the history.
