@@ -149,6 +149,7 @@ LINES = [
     "nohup {zebu}",
     "set -m; {zebu} </dev/null",
     "cd . && {zebu} </dev/null",
+    'sh -c "{zebu}; echo ended"',
     "run() {{ {zebu}; echo ended; }}; run",
     "timeout 600 {zebu} --owner $$",
 ]

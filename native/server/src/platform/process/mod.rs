@@ -1,11 +1,11 @@
 //! Starts and controls processes.
 
 #[cfg(unix)]
-mod subshell;
-#[cfg(unix)]
 mod unix;
 #[cfg(windows)]
 mod windows;
+#[cfg(unix)]
+mod wrapper;
 
 #[cfg(unix)]
 pub use unix::*;

@@ -1,6 +1,6 @@
 //! Processes on Linux and macOS.
 
-use super::{Signal, subshell};
+use super::{Signal, wrapper};
 use nix::errno::Errno;
 use nix::sys::signal::{self, SIGCONT, SIGKILL, SIGSTOP, SIGTERM};
 use nix::sys::stat::{SFlag, fstat, stat};
@@ -20,29 +20,29 @@ pub fn run_main(main: impl FnOnce() -> ExitCode) -> ExitCode {
 pub struct Parent {
     /// `None` if it had ended before it was looked for.
     pid: Option<Pid>,
-    /// If it is a subshell: the shell from which it was forked, unless that had ended too.
-    shell: Option<Pid>,
+    /// Its own parent, unless that had ended too.
+    caller: Option<Pid>,
 }
 
 impl Parent {
     /// Call this early: an orphan gets another parent.
     pub fn find() -> io::Result<Parent> {
         let parent = getppid();
-        let shell = subshell::forked_from(parent).filter(|shell| !has_adopted(*shell, parent));
-        Ok(Parent { pid: Some(parent).filter(|parent| !has_adopted(*parent, Pid::this())), shell })
+        let caller = wrapper::caller_of(parent).filter(|caller| !has_adopted(*caller, parent));
+        Ok(Parent { pid: Some(parent).filter(|parent| !has_adopted(*parent, Pid::this())), caller })
     }
 
-    /// Whether it has not ended. The subshell of `cd folder && zebu ensemble &` ends only with this process, so its shell
-    /// counts instead.
+    /// Whether it has not ended. The shell of `sh -c "zebu ensemble"` or `cd folder && zebu ensemble &` ends only with
+    /// this process, so its caller counts instead.
     pub fn is_running(&self) -> bool {
         let parent = getppid();
-        let is_left_behind = subshell::forked_from(parent).is_some_and(|shell| Some(shell) != self.shell);
-        Some(parent) == self.pid && !(is_left_behind && subshell::waits_only_for_this(parent))
+        let is_left_behind = wrapper::caller_of(parent).is_some_and(|caller| Some(caller) != self.caller);
+        Some(parent) == self.pid && !(is_left_behind && wrapper::waits_only_for_this(parent))
     }
 }
 
 /// The system doesn't tell who started a process. But a child has its parent's session and group, unless it leads its own.
-/// `child` is this process or its subshell.
+/// `child` is this process or its parent.
 fn has_adopted(parent: Pid, child: Pid) -> bool {
     let differs = |id: fn(Option<Pid>) -> nix::Result<Pid>| match (id(Some(child)), id(Some(parent))) {
         (Ok(ours), Ok(theirs)) => ours != child && ours != theirs,

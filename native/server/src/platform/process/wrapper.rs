@@ -1,0 +1,25 @@
+//! Recognises a shell that only passes on a command. Only Linux tells enough for that; other systems seem to have none.
+
+use nix::unistd::{Pid, getsid};
+use std::{fs, process};
+
+/// The parent of a process, unless that process was detached on purpose or is the first of a container.
+pub fn caller_of(pid: Pid) -> Option<Pid> {
+    let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
+    let parent = status.lines().find_map(|line| line.strip_prefix("PPid:"))?.trim().parse().ok()?;
+
+    (parent != 0 && getsid(Some(pid)) != Ok(pid)).then(|| Pid::from_raw(parent))
+}
+
+/// Whether a process has no other work than to wait until this one ends.
+pub fn waits_only_for_this(pid: Pid) -> bool {
+    let read = |file: &str| fs::read_to_string(format!("/proc/{pid}/{file}")).unwrap_or_default();
+    let seems_so = || {
+        read("wchan") == "do_wait"
+            && read(&format!("task/{pid}/children")).trim() == process::id().to_string()
+            && read("status").contains("\nThreads:\t1\n")
+    };
+
+    // Another child may end between two of these reads.
+    seems_so() && seems_so()
+}
