@@ -407,6 +407,8 @@ class Commands(SharedEnsembleTest):
             time.sleep(0.5)
             shell.type("\x03")
             shell.expect(r"interrupted(?s:.*)\d\] ")
+        shell.type(f"set {self.top} -f /dev/tty\n")
+        shell.expect(r"only for a single command(?s:.*)\d\] ")
         shell.type("quit\n")
         self.assertEqual(shell.end(), 1)
 

@@ -13,7 +13,7 @@ use super::words::{self, Word};
 use crate::client::Options;
 use crate::output::say_error;
 use serde_json::{Value, json};
-use std::io;
+use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 use zebu_protocol::error::ZkError;
 
@@ -232,6 +232,9 @@ impl Shell {
     async fn ask(&mut self, parsed: &Parsed) -> Result<Output, Failure> {
         if parsed.value("-f").is_some_and(is_standard_input) && !self.settings.is_single {
             return Err(wrong("-f - works only for a single command, since standard input has the commands here"));
+        }
+        if parsed.value("-f") == Some("/dev/tty") && io::stdin().is_terminal() && !self.settings.is_single {
+            return Err(wrong("-f /dev/tty works only for a single command, since the terminal has the commands here"));
         }
         if parsed.value("-o").is_some_and(is_standard_output) && self.settings.json {
             return Err(wrong("-o - prints only the data, so it can't be combined with --json"));
