@@ -208,6 +208,15 @@ def test_a_subshell_that_still_works_keeps_it(start, shell_folder):
     assert shell.stdout.read().endswith("running\n")
 
 
+def test_it_runs_as_a_background_job_of_a_terminal(start, shell_folder, tmp_path):
+    job = f"set -m; {script('{zebu}', is_quick=False)}; sleep 0.5; jobs >jobs"
+    in_terminal = "import pty, sys; pty.spawn(sys.argv[1:])"
+    assert start(sys.executable, "-c", in_terminal, "bash", "-c", job, cwd=shell_folder).wait(PATIENCE) == 0
+
+    assert "Running" in (shell_folder / "jobs").read_text()
+    wait_for("it has ended", lambda: not list(tmp_path.iterdir()))
+
+
 def test_the_script_of_a_container_can_use_it(in_container):
     assert in_container("bash", "-c", script("{zebu} </dev/null", is_quick=False)) == 0
 

@@ -1,7 +1,8 @@
 //! Notices when nobody needs the servers any more.
 
 use super::request::Request;
-use std::io::{self, BufRead as _};
+use crate::output::say_error;
+use std::io::{self, BufRead as _, IsTerminal as _};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -67,7 +68,20 @@ pub fn forward_input(lines: Sender<Option<String>>, news: Sender<News>) -> io::R
 
     // Without a receiver, the program is ending anyway.
     let forward = move || {
-        for line in io::stdin().lock().split(b'\n').map_while(Result::ok) {
+        if let Err(error) = process::fail_background_reads() {
+            say_error!("zebu ensemble: in the background, reading the terminal will stop the servers: {error}");
+        }
+        for line in io::stdin().lock().split(b'\n') {
+            let line = match line {
+                Ok(line) => line,
+                // A job in the background gets its requests after `fg`.
+                Err(_) if io::stdin().is_terminal() => {
+                    thread::sleep(USER_CHECK);
+                    continue;
+                }
+                Err(_) => break,
+            };
+
             let line = String::from_utf8_lossy(&line).into_owned();
             if matches!(line.parse(), Ok(Request::Quit)) {
                 break;

@@ -2,7 +2,7 @@
 
 use super::{Signal, wrapper};
 use nix::errno::Errno;
-use nix::sys::signal::{self, SIGCONT, SIGKILL, SIGSTOP, SIGTERM};
+use nix::sys::signal::{self, SIGCONT, SIGKILL, SIGSTOP, SIGTERM, SIGTTIN, SigSet};
 use nix::sys::stat::{SFlag, fstat, stat};
 use nix::unistd::{Pid, getpgid, getppid, getsid};
 use std::ffi::OsString;
@@ -79,6 +79,11 @@ pub fn is_running(pid: u32) -> bool {
 pub fn has_null_input() -> bool {
     let files = fstat(io::stdin()).ok().zip(stat("/dev/null").ok());
     files.is_some_and(|(input, null)| input.st_rdev == null.st_rdev)
+}
+
+/// Lets this thread's reads from the terminal fail in a background job. Otherwise they stop the whole process.
+pub fn fail_background_reads() -> io::Result<()> {
+    Ok(SigSet::from(SIGTTIN).thread_block()?)
 }
 
 /// Sends a signal.

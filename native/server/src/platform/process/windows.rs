@@ -51,6 +51,11 @@ pub fn has_null_input() -> bool {
     kind.is_ok_and(|kind| kind.is_char()) && !io::stdin().is_terminal()
 }
 
+/// Does nothing: a console has no background jobs.
+pub fn fail_background_reads() -> io::Result<()> {
+    Ok(())
+}
+
 /// Kills a process. Every other signal fails with [`io::ErrorKind::Unsupported`].
 pub fn send(pid: u32, signal: Signal) -> io::Result<()> {
     if signal != Signal::Kill {
