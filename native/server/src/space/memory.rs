@@ -1,7 +1,8 @@
 //! Decides whether the memory allows more data. This file has no I/O.
 //!
 //! The system ends a process by its resident memory. But that doesn't fall when scattered znodes are deleted, although new
-//! ones would fit into their place. So the data may grow back to the size with which it has first reached the mark.
+//! ones would fit into their place. So the data may grow back to the size with which it has first reached the mark. A start
+//! leaves such gaps too, so a server that begins above the mark takes data until its resident memory grows.
 
 use zebu_protocol::id::Zxid;
 
@@ -25,6 +26,8 @@ pub(super) fn room_for_clients(resident: u64, clients: u64, limit: u64) -> u64 {
 pub(super) struct MemoryWatch {
     /// While the resident memory is above the mark: the size of the data when it got there.
     largest_data: Option<u64>,
+    /// The least resident memory with a complete tree.
+    least_resident: Option<u64>,
     /// The newest snapshot, and the largest size of the data since then.
     peak: (Zxid, u64),
 }
@@ -40,7 +43,11 @@ pub(super) struct Outlook {
 impl MemoryWatch {
     /// `data` is any number that grows with the memory of the tree; `None` while the tree may be incomplete.
     pub fn outlook(&mut self, resident: u64, limit: u64, data: Option<u64>) -> Outlook {
-        let (mark, last_mark) = (limit / 100 * MARK, limit / 100 * LAST_MARK);
+        if data.is_some() {
+            self.least_resident = Some(self.least_resident.map_or(resident, |least| least.min(resident)));
+        }
+        let above_start = self.least_resident.map_or(0, |least| least + limit / 100);
+        let (mark, last_mark) = ((limit / 100 * MARK).max(above_start), limit / 100 * LAST_MARK);
         self.largest_data = self.largest_data.or(data).filter(|_| resident >= mark);
 
         Outlook {
@@ -75,6 +82,21 @@ mod tests {
             watch.outlook(resident, 1000, Some(data));
             assert_eq!(watch.wants_snapshot(Zxid(newest), data), expected, "{resident}, {newest}, {data}");
         }
+    }
+
+    #[test]
+    fn a_server_that_starts_above_the_mark_fills_its_gaps() {
+        let mut watch = MemoryWatch::default();
+        for (resident, data, is_short, what) in [
+            (100, None, false, "loading"),
+            (880, Some(300), false, "the start has left gaps"),
+            (850, Some(300), false, "some memory was returned"),
+            (855, Some(500), false, "new znodes fit into the gaps"),
+            (860, Some(510), true, "the gaps are full"),
+        ] {
+            assert_eq!(watch.outlook(resident, 1000, data).is_short, is_short, "{what}");
+        }
+        assert!(MemoryWatch::default().outlook(900, 1000, Some(300)).is_short);
     }
 
     #[test]
