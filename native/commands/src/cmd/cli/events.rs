@@ -101,7 +101,9 @@ impl Printer {
     fn obey(&mut self, order: Order) {
         // Only those that wait now, since a busy znode has new ones all the time.
         for _ in 0..self.events.len() {
-            self.events.try_recv().into_iter().for_each(|incoming| self.print(incoming));
+            if let Ok(incoming) = self.events.try_recv() {
+                self.print(incoming);
+            }
         }
 
         match order {

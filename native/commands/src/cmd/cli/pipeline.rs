@@ -48,7 +48,9 @@ impl<'a> Pipeline<'a> {
 
             let later = std::mem::take(&mut self.sent);
             self.send(number, request);
-            later.into_iter().for_each(|(number, request, _)| self.send(number, request));
+            for (number, request, _) in later {
+                self.send(number, request);
+            }
         }
         Ok(None)
     }

@@ -147,7 +147,9 @@ impl Shell {
     /// Runs the only command. If it sets a watch, waits for its events. Returns whether the command succeeded.
     pub async fn single(&mut self, words: &[Word]) -> Result<bool, Failure> {
         let result = self.nested(words, 0).await;
-        if let Some(watch) = self.last_watch.filter(|_| !print::has_failed()) {
+        if let Some(watch) = self.last_watch
+            && !print::has_failed()
+        {
             self.wait_for_events(watch).await?;
             // It has waited for a missing znode, which now exists.
             if words.first().and_then(|word| table::find(&word.text)).is_some_and(|command| command.name == Name::Stat)
@@ -312,7 +314,8 @@ impl Shell {
         self.close().await;
         let to = options.to.to_string();
         let (session, events) = Session::start(options);
-        (self.session, self.closed) = (session, false);
+        self.session = session;
+        self.closed = false;
         self.events.order(Order::Follow(events));
 
         if self.settings.waits_for_connection {
