@@ -154,6 +154,11 @@ class Scarcity(EnsembleTest):
 
         self.assertEqual(synced(ensemble.client(ensemble[1])).exists("/state").version, 100)
 
+    def test_data_that_compresses_well_may_be_larger_than_the_disk(self):
+        client = self.begin([48], **{"snapshot.compression.method": "snappy"}, **AUTOPURGE).client()
+        for number in range(500):
+            client.create(f"/{number}", bytes(100_000))
+
     def test_a_small_tree_is_updated_without_end(self):
         client = self.begin([40], **AUTOPURGE).client()
         client.create("/state", value := os.urandom(100_000))

@@ -152,7 +152,7 @@ impl Worker {
 
         self.findings.disk = self.disk_restriction(&disks);
         self.findings.is_memory_short = memory.is_short;
-        self.findings.advice = if is_serving { self.advice(&disks, data) } else { SnapshotAdvice::WhenDue };
+        self.findings.advice = if is_serving { self.advice(&disks, plain_size, data) } else { SnapshotAdvice::WhenDue };
 
         let on_disk = disks.iter().map(|one| one.outlook.headroom.unsigned_abs()).min().unwrap_or(u64::MAX);
         self.limit_clients(on_disk, resident, limit);
@@ -202,8 +202,12 @@ impl Worker {
         disks.iter().filter_map(|one| one.outlook.restriction).max().max(held)
     }
 
-    fn advice(&mut self, disks: &[Measured], data: u64) -> SnapshotAdvice {
+    fn advice(&mut self, disks: &[Measured], plain_size: u64, data: u64) -> SnapshotAdvice {
+        let free = disks.first().map_or(0, |one| one.disk.free.max(0).unsigned_abs());
         match volumes::advice(disks) {
+            SnapshotAdvice::WhenDue if self.sizes.wants_snapshot(plain_size, self.findings.snapshot_bytes, free) => {
+                SnapshotAdvice::Now
+            }
             SnapshotAdvice::WhenDue if self.memory.wants_snapshot(self.findings.after_snapshot, data) => {
                 SnapshotAdvice::Now
             }

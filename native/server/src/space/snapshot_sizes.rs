@@ -27,10 +27,11 @@ impl SnapshotSizes {
 
     /// `plain` is the size without compression. Data that was added since the newest snapshot is assumed not to compress.
     pub fn next(&mut self, newest: Option<(PathBuf, Compression)>, plain: u64) -> u64 {
-        let Some((path, compression)) = newest else { return plain };
-        if self.compression == Compression::None || compression != self.compression {
+        let is_alike = |(_, kind): &(PathBuf, Compression)| *kind != Compression::None && *kind == self.compression;
+        let Some((path, compression)) = newest.filter(is_alike) else {
+            self.newest = None;
             return plain;
-        }
+        };
 
         // Only the file tells how much it contains. The tree may be newer, or not loaded yet.
         if self.newest.as_ref().is_none_or(|(known, _)| *known != path) {
@@ -43,6 +44,13 @@ impl SnapshotSizes {
             Some(then) => (u128::from(then.on_disk) * u128::from(plain) / u128::from(then.plain)).max(1) as u64,
             None => plain,
         }
+    }
+
+    /// Whether a snapshot should show how well the new data compresses, before the guess makes the server refuse growth.
+    /// Even if it doesn't compress, `free` then has room for the snapshot after it.
+    pub fn wants_snapshot(&self, plain: u64, predicted: u64, free: u64) -> bool {
+        let known = self.newest.as_ref().and_then(|(_, sizes)| *sizes).map_or(0, |then| then.plain);
+        self.compression != Compression::None && plain.saturating_sub(known) > free / 6 && predicted < free / 3
     }
 }
 
