@@ -28,6 +28,8 @@ pub(super) struct MemoryWatch {
     largest_data: Option<u64>,
     /// The least resident memory with a complete tree.
     least_resident: Option<u64>,
+    /// Whether the memory that the start has freed is given back.
+    is_settled: bool,
     /// The newest snapshot, and the largest size of the data since then.
     peak: (Zxid, u64),
 }
@@ -51,10 +53,15 @@ impl MemoryWatch {
         self.largest_data = self.largest_data.or(data).filter(|_| resident >= mark);
 
         Outlook {
-            is_short: resident >= last_mark
+            is_short: (resident >= last_mark && (self.is_settled || self.largest_data.is_some()))
                 || self.largest_data.zip(data).is_some_and(|(largest, data)| data >= largest),
             headroom: last_mark.saturating_sub(resident),
         }
+    }
+
+    /// Until this call, a high resident memory only counts if it grows.
+    pub fn settle(&mut self) {
+        self.is_settled = true;
     }
 
     /// A restart closes the gaps that deletes have left, but only if it doesn't replay them from the log.
@@ -96,7 +103,15 @@ mod tests {
         ] {
             assert_eq!(watch.outlook(resident, 1000, data).is_short, is_short, "{what}");
         }
-        assert!(MemoryWatch::default().outlook(900, 1000, Some(300)).is_short);
+    }
+
+    #[test]
+    fn the_peak_of_a_start_is_no_shortage() {
+        let mut watch = MemoryWatch::default();
+        assert!(!watch.outlook(950, 1000, None).is_short && !watch.outlook(950, 1000, Some(300)).is_short);
+
+        watch.settle();
+        assert!(watch.outlook(950, 1000, Some(300)).is_short);
     }
 
     #[test]

@@ -28,6 +28,9 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// The same while writes are refused.
 const SHORT_INTERVAL: Duration = Duration::from_millis(100);
 
+/// How long the allocator needs to give back the memory that a start has freed.
+const SETTLING: Duration = Duration::from_secs(3);
+
 /// The part of the headroom that writes may take until the next measurement.
 const HEADROOM_PARTS: u64 = 4;
 
@@ -70,6 +73,7 @@ impl Monitor {
             purges: Purges { interval: cfg.purge_interval, due: Instant::now(), for_space_at: None },
             sizes: SnapshotSizes::new(cfg.compression),
             memory: MemoryWatch::default(),
+            first_served: None,
             warnings: Warnings::default(),
             findings: Findings::default(),
         };
@@ -107,6 +111,7 @@ struct Worker {
     purges: Purges,
     sizes: SnapshotSizes,
     memory: MemoryWatch,
+    first_served: Option<Instant>,
     warnings: Warnings,
     findings: Findings,
 }
@@ -141,6 +146,10 @@ impl Worker {
         self.findings.number += 1;
 
         let is_serving = (self.watched.is_serving)();
+        if is_serving && self.first_served.get_or_insert_with(Instant::now).elapsed() >= SETTLING {
+            self.memory.settle();
+        }
+
         let (plain_size, znodes) =
             self.watched.tree.read(|state| (state.tree.snapshot_size(), state.tree.len() as u64));
         let data = plain_size + znodes * ZNODE_OVERHEAD;
