@@ -11,22 +11,26 @@ use zebu_live::checkup::Resource;
 /// The time between two warnings. A server at its limit may refuse and accept writes many times in between.
 const INTERVAL: Duration = Duration::from_secs(60);
 
+/// How long there must be room before the log says so. The next shortage is then logged at once.
+const CALM: Duration = Duration::from_secs(5);
+
 const DELETE: &str = "delete znodes (`zebu cli largest` finds them)";
 
 /// Logs shortages at a limited rate.
 #[derive(Debug, Default)]
 pub(super) struct Warnings {
-    /// When the last warning was logged, and for what.
+    /// When the last warning was logged, and for what. `None` once the log has said that there is room.
     warned: Option<(Instant, Restriction)>,
-    /// Whether the last line was a warning.
-    is_open: bool,
+    /// When the server was last short.
+    short_at: Option<Instant>,
 }
 
 impl Warnings {
     /// `why` names the cause and the remedy.
     pub fn short(&mut self, restriction: Restriction, why: impl FnOnce() -> String) {
+        self.short_at = Some(Instant::now());
         if self.warned.is_none_or(|(at, before)| at.elapsed() >= INTERVAL || restriction > before) {
-            (self.warned, self.is_open) = (Some((Instant::now(), restriction)), true);
+            self.warned = Some((Instant::now(), restriction));
             let allowed = if restriction == Restriction::AllWrites { "reads" } else { "reads, deletes" };
             warn!(
                 "refusing {} with the error BadArguments; {allowed} and sessions go on. {}",
@@ -37,7 +41,8 @@ impl Warnings {
     }
 
     pub fn not_short(&mut self) {
-        if std::mem::take(&mut self.is_open) {
+        if self.short_at.take_if(|at| at.elapsed() >= CALM).is_some() {
+            self.warned = None;
             info!("there is room again; accepting all writes");
         }
     }
