@@ -154,10 +154,13 @@ class Scarcity(EnsembleTest):
 
         self.assertEqual(synced(ensemble.client(ensemble[1])).exists("/state").version, 100)
 
-    def test_data_that_compresses_well_may_be_larger_than_the_disk(self):
-        client = self.begin([48], **{"snapshot.compression.method": "snappy"}, **AUTOPURGE).client()
-        for number in range(500):
+    def test_an_early_snapshot_shows_how_well_the_data_compresses(self):
+        ensemble = self.begin([64], **{"snapshot.compression.method": "snappy"}, **AUTOPURGE)
+        client = ensemble.client()
+        for number in range(120):
             client.create(f"/{number}", bytes(100_000))
+
+        wait_for("the estimate falls", lambda: int(ensemble[1].monitored()["zk_next_snapshot_bytes"]) < 6_000_000)
 
     def test_a_small_tree_is_updated_without_end(self):
         client = self.begin([40], **AUTOPURGE).client()
