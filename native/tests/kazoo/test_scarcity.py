@@ -103,6 +103,18 @@ class Scarcity(EnsembleTest):
         ensemble[1].stop()
         filler.await_room()
 
+    def test_the_data_does_not_outgrow_a_follower_that_is_behind(self):
+        ensemble = self.begin([32, None, None], syncLimit=100, **AUTOPURGE)
+        filler = Filler(ensemble.client(ensemble.leader()), 200_000, 1)
+        synced(ensemble.client(ensemble[1]))
+
+        ensemble[1].pause()
+        self.assertTrue(any(filler.write_some() for _ in range(80)), "half of its disk is too much")
+        self.assertGreater(len(filler.created), 40)
+
+        ensemble[1].process.send_signal(signal.SIGCONT)
+        self.fill_and_recover(filler, rounds=1)
+
     def test_values_fill_the_memory(self):
         limit_kib = 160 << 10
         ensemble = self.begin([None, None, None], memoryLimitInKb=limit_kib, forceSync="no")

@@ -44,6 +44,8 @@ pub struct Findings {
     pub advice: SnapshotAdvice,
     /// The snapshot that was the newest one for this advice.
     pub after_snapshot: Zxid,
+    /// The size of the data, as in a snapshot, at which the disk will be short. `None` if that is far away.
+    pub capacity: Option<u64>,
     /// The expected size of the next snapshot file.
     snapshot_bytes: u64,
 }

@@ -19,6 +19,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 use tracing::{debug, warn};
+use zebu_live::checkup::Resource;
 use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::server::ReadStore as _;
 
@@ -37,6 +38,9 @@ const HEADROOM_PARTS: u64 = 4;
 /// The same during early snapshots. Each part then takes at least half of [`MAX_WAIT`], so that a fast client is slowed
 /// down before its log takes their room.
 const PACED_HEADROOM_PARTS: u64 = 256;
+
+/// How far a leader lets the data exceed a follower's room. A follower that keeps up has noticed its shortage by then.
+const OVERSHOOT: u64 = 2 * MIN_ALLOWANCE;
 
 /// About the memory that a znode needs in addition to its size in a snapshot.
 const ZNODE_OVERHEAD: u64 = 128;
@@ -162,6 +166,8 @@ impl Worker {
         self.findings.disk = self.disk_restriction(&disks);
         self.findings.is_memory_short = memory.is_short;
         self.findings.advice = if is_serving { self.advice(&disks, plain_size, data) } else { SnapshotAdvice::WhenDue };
+        let capacity = disks.iter().find_map(|one| one.outlook.growth).map(|growth| plain_size + growth + OVERSHOOT);
+        self.findings.capacity = if is_serving { capacity } else { None };
 
         let on_disk = disks.iter().map(|one| one.outlook.headroom.unsigned_abs()).min().unwrap_or(u64::MAX);
         self.limit_clients(on_disk, resident, limit);
@@ -206,7 +212,7 @@ impl Worker {
     fn disk_restriction(&self, disks: &[Measured]) -> Option<Restriction> {
         // Writes that go on too soon could take the room of the snapshots that end the shortage.
         let is_making_room = disks.iter().any(|one| one.outlook.advice == SnapshotAdvice::Now);
-        let held = self.findings.disk.filter(|_| is_making_room && self.volumes.purges);
+        let held = if is_making_room && self.volumes.purges { self.findings.disk } else { None };
 
         disks.iter().filter_map(|one| one.outlook.restriction).max().max(held)
     }
@@ -235,14 +241,14 @@ impl Worker {
     }
 
     fn warn(&mut self, disks: &[Measured], resident: u64, limit: u64) {
-        let fullest = disks.iter().max_by_key(|one| one.outlook.restriction).filter(|_| self.findings.disk.is_some());
+        let fullest = disks.iter().max_by_key(|one| one.outlook.restriction);
         let elsewhere = self.watched.space.in_force().filter(|shortage| shortage.server != self.watched.id);
 
         match (self.findings.shortage(), fullest, elsewhere) {
-            (Some((restriction, _)), Some(disk), _) => {
+            (Some((restriction, Resource::Disk)), Some(disk), _) => {
                 self.warnings.short(restriction, || warnings::disk(disk, &self.volumes));
             }
-            (Some((restriction, _)), None, _) => self.warnings.short(restriction, || warnings::memory(resident, limit)),
+            (Some((restriction, _)), ..) => self.warnings.short(restriction, || warnings::memory(resident, limit)),
             (None, _, Some(other)) => self.warnings.short(other.restriction, || warnings::elsewhere(other)),
             (None, _, None) => self.warnings.not_short(),
         }
@@ -255,8 +261,8 @@ impl Worker {
         drop(state);
         space.changed.notify_all();
 
-        let has_changed = (findings.shortage(), findings.advice) != (before.shortage(), before.advice);
-        if has_changed || findings.advice == SnapshotAdvice::Now {
+        let news = |findings: &Findings| (findings.shortage(), findings.advice, findings.capacity);
+        if news(&findings) != news(before) || findings.advice == SnapshotAdvice::Now {
             (self.watched.wake_owner)();
         }
     }

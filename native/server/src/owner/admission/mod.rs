@@ -13,7 +13,7 @@ use crate::space::{Findings, Restriction, Shortage};
 use crate::store::shared_tree::SharedTree;
 use crate::support::mailbox::{OwnerMessage, packet_weight};
 use apache_leader::ApacheLeader;
-use reports::Reports;
+use reports::{Report, Reports};
 use zebu_protocol::effect::Serving;
 use zebu_protocol::input::{Input, Submission};
 use zebu_protocol::server::{ReadStore as _, Server};
@@ -75,8 +75,12 @@ impl Admission {
 
     fn update(&mut self, peer: &Peer, outputs: &Outputs) {
         let server = outputs.context.cfg.id;
-        let own = self.findings.shortage().map(|(restriction, resource)| Shortage { restriction, resource, server });
-        let in_force = self.reports.exchange(own, peer, outputs.quorum.as_ref());
+        let shortage =
+            self.findings.shortage().map(|(restriction, resource)| Shortage { restriction, resource, server });
+        let own = Report { shortage, capacity: self.findings.capacity };
+
+        let data = || outputs.context.tree.read(|state| state.tree.snapshot_size());
+        let in_force = self.reports.exchange(own, data, peer, outputs.quorum.as_ref());
 
         if std::mem::replace(&mut self.in_force, in_force) != in_force {
             outputs.context.space.set_in_force(in_force);

@@ -1,50 +1,71 @@
 //! Servers tell each other about shortages. A follower reports its own, and the leader tells all learners the worst one.
 //!
-//! The packet has a type that Apache's server doesn't use, and only Zebu servers get it. Its zxid is the encoded shortage.
-//! It is sent when that changes, so never while all servers have room.
+//! A follower that is behind would notice its shortage only after the others have committed too much. So it also reports
+//! how much data its disk can take, and the leader compares that with its own tree.
+//!
+//! The packets have types that Apache's server doesn't use, and only Zebu servers get them. Each has a number in place of
+//! its zxid. It is sent when that changes, so never while all servers have plenty of room.
 
 use super::Batch;
 use crate::context::OwnerRequest;
 use crate::peers::quorum::Quorum;
-use crate::space::Shortage;
+use crate::space::{Restriction, Shortage};
 use crate::support::mailbox::OwnerMessage;
 use std::collections::BTreeMap;
+use zebu_live::checkup::Resource;
 use zebu_protocol::id::{ConnId, ServerId, Zxid};
 use zebu_protocol::input::Input;
 use zebu_protocol::wire::peer::PeerMsg;
 use zebu_protocol::zab::{Peer, Role};
 
-/// "ZBS" and a version.
-const PACKET_TYPE: i32 = 0x5a42_5301;
+/// The packet types: "ZBS" and a number.
+const SHORTAGE: i32 = 0x5a42_5301;
+const CAPACITY: i32 = 0x5a42_5302;
 
-/// The last shortage that was received and sent on each quorum connection.
+/// What a server says about its space.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Report {
+    pub shortage: Option<Shortage>,
+    /// The size of the data, as in a snapshot, at which its disk will be short.
+    pub capacity: Option<u64>,
+}
+
+/// The last report that was received and sent on each quorum connection. Empty ones are left out.
 #[derive(Debug, Default)]
 pub(super) struct Reports {
-    received: BTreeMap<ConnId, Shortage>,
-    sent: BTreeMap<ConnId, Shortage>,
+    received: BTreeMap<ConnId, Report>,
+    sent: BTreeMap<ConnId, Report>,
 }
 
 impl Reports {
     /// Takes the reports out of a batch.
     pub fn receive(&mut self, batch: &mut Batch) {
-        batch.retain(|message| match message {
-            OwnerMessage::Input(Input::Packet { conn, msg: PeerMsg::Unknown { kind: PACKET_TYPE, zxid } }) => {
-                set(&mut self.received, *conn, Shortage::decode(zxid.0));
-                false
+        batch.retain(|message| {
+            let OwnerMessage::Input(Input::Packet { conn, msg: PeerMsg::Unknown { kind, zxid } }) = message else {
+                return true;
+            };
+
+            let mut report = self.received.get(conn).copied().unwrap_or_default();
+            match *kind {
+                SHORTAGE => report.shortage = Shortage::decode(zxid.0),
+                CAPACITY => report.capacity = u64::try_from(zxid.0).ok(),
+                _ => return true,
             }
-            OwnerMessage::Input(_) | OwnerMessage::Request(_) => true,
+            replace(&mut self.received, *conn, report);
+            false
         });
     }
 
-    /// Sends what has changed. Returns the worst shortage that this server knows of.
+    /// Sends what has changed. Returns the worst shortage that this server knows of. `data` returns the size of its tree.
     pub fn exchange(
         &mut self,
-        own: Option<Shortage>,
+        own: Report,
+        data: impl Fn() -> u64,
         peer: &Peer,
         quorum: Option<&Quorum<OwnerRequest>>,
     ) -> Option<Shortage> {
-        let is_quiet = own.is_none() && self.received.is_empty() && self.sent.is_empty();
-        let Some(quorum) = quorum.filter(|_| !is_quiet) else { return own };
+        let is_quiet = own == Report::default() && self.received.is_empty() && self.sent.is_empty();
+        let Some(quorum) = quorum.filter(|_| !is_quiet) else { return own.shortage };
 
         let open = connections(peer);
         self.received.retain(|conn, _| open.contains_key(conn));
@@ -53,27 +74,46 @@ impl Reports {
         // An observer never keeps the ensemble from writing.
         let me = peer.state().config.id;
         let counts = |shortage: &Shortage| shortage.server != me && peer.members().is_voter(shortage.server);
-        let worst = self.received.values().copied().filter(counts).max().max(own);
+        let others = open.iter().filter_map(|(conn, server)| self.received.get(conn)?.shortage_with(&data, *server));
+        let worst = others.filter(counts).max().max(own.shortage);
 
-        let news = if matches!(peer.role(), Role::Leading(_)) { worst } else { own };
-        for (conn, server) in open {
-            if is_ready(peer, server) && self.sent.get(&conn) != news.as_ref() {
-                set(&mut self.sent, conn, news);
-                quorum.send(conn, PeerMsg::Unknown { kind: PACKET_TYPE, zxid: Zxid(Shortage::encode(news)) }, || {
-                    usize::MAX
-                });
-                quorum.flush();
-            }
+        let is_leader = matches!(peer.role(), Role::Leading(_));
+        let news = if is_leader { Report { shortage: worst, capacity: None } } else { own };
+        for (conn, _) in open.into_iter().filter(|(_, server)| is_ready(peer, *server)) {
+            self.send(conn, news, quorum);
         }
         worst
     }
+
+    /// Sends the parts of a report that the other server doesn't know yet.
+    fn send(&mut self, conn: ConnId, news: Report, quorum: &Quorum<OwnerRequest>) {
+        let known = replace(&mut self.sent, conn, news).packets();
+        for (kind, number) in news.packets().into_iter().filter(|packet| !known.contains(packet)) {
+            quorum.send(conn, PeerMsg::Unknown { kind, zxid: Zxid(number) }, || usize::MAX);
+            quorum.flush();
+        }
+    }
 }
 
-fn set(reports: &mut BTreeMap<ConnId, Shortage>, conn: ConnId, shortage: Option<Shortage>) {
-    match shortage {
-        Some(shortage) => reports.insert(conn, shortage),
-        None => reports.remove(&conn),
-    };
+impl Report {
+    /// What `server` is short of, or will be when it has all the data.
+    fn shortage_with(&self, data: impl Fn() -> u64, server: ServerId) -> Option<Shortage> {
+        let is_outgrown = self.capacity.is_some_and(|capacity| data() > capacity);
+        let coming = Shortage { restriction: Restriction::Growth, resource: Resource::Disk, server };
+        self.shortage.or(is_outgrown.then_some(coming))
+    }
+
+    /// The type and the number of each packet.
+    fn packets(&self) -> [(i32, i64); 2] {
+        let capacity = self.capacity.and_then(|bytes| i64::try_from(bytes).ok()).unwrap_or(-1);
+        [(CAPACITY, capacity), (SHORTAGE, Shortage::encode(self.shortage))]
+    }
+}
+
+/// Returns the report before.
+fn replace(reports: &mut BTreeMap<ConnId, Report>, conn: ConnId, report: Report) -> Report {
+    let before = if report == Report::default() { reports.remove(&conn) } else { reports.insert(conn, report) };
+    before.unwrap_or_default()
 }
 
 fn connections(peer: &Peer) -> BTreeMap<ConnId, ServerId> {

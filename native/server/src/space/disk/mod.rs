@@ -57,6 +57,8 @@ pub(super) struct Outlook {
     pub wants_purge: bool,
     /// How many bytes may be written before a further restriction is needed.
     pub headroom: i64,
+    /// About how many bytes of new data fit. `None` if the disk is ample, or has only logs.
+    pub growth: Option<u64>,
 }
 
 /// Some snapshots in a row, each followed by a purge.
@@ -116,6 +118,7 @@ impl Disk {
         let above_snapshots = reachable - self.snapshot * 5 / 4 - self.floor();
         // If other files have taken the room of a snapshot, refusing small updates would not bring it back.
         let has_lost_room = self.free < self.snapshot * 7 / 8 + self.reserve;
+        let above_growth = reachable - self.room_for_growth();
         let margins = [
             (if has_lost_room { Restriction::LargeUpdates } else { Restriction::Updates }, above_snapshots),
             (Restriction::AllWrites, self.free - self.reserve / 2),
@@ -123,7 +126,7 @@ impl Disk {
             (Restriction::Updates, self.free - self.floor()),
             (Restriction::Updates, relief.map_or(i64::MAX, |plan| plan.lowest - self.floor())),
             (Restriction::LargeUpdates, purged - self.snapshot - self.floor()),
-            (Restriction::Growth, reachable - self.room_for_growth()),
+            (Restriction::Growth, above_growth),
         ];
         let margins = margins.into_iter().filter(|(kind, _)| self.has_logs || *kind == Restriction::Growth);
 
@@ -142,6 +145,8 @@ impl Disk {
             advice,
             wants_purge: purged > self.free && (self.free < purge_below || plan.is_some_and(|plan| is_urgent(&plan))),
             headroom: margins.map(|(_, margin)| margin).filter(|margin| *margin >= 0).min().unwrap_or(0),
+            // Each new byte is logged, and needs room in one and a half snapshots.
+            growth: (self.snapshot > 0 && !self.is_ample()).then_some(above_growth.max(0).unsigned_abs() * 2 / 5),
         }
     }
 
