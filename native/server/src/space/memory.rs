@@ -1,7 +1,7 @@
 //! Decides whether the memory allows more data. This file has no I/O.
 //!
 //! The system ends a process by its resident memory. But that doesn't fall when scattered znodes are deleted, although new
-//! ones would fit into their place. So the data may grow back to the size with which it has first reached the mark. A start
+//! ones would fit into their place. So the data may grow back to the largest size that it had below the mark. A start
 //! leaves such gaps too, so a server that begins above the mark takes data until its resident memory grows.
 
 use zebu_protocol::id::Zxid;
@@ -24,8 +24,10 @@ pub(super) fn room_for_clients(resident: u64, clients: u64, limit: u64) -> u64 {
 /// The memory of a server over time.
 #[derive(Debug, Default)]
 pub(super) struct MemoryWatch {
-    /// While the resident memory is above the mark: the size of the data when it got there.
-    largest_data: Option<u64>,
+    /// The largest size of the data up to the moment when the resident memory reached the mark.
+    largest_data: u64,
+    /// Whether the resident memory is above the mark, and the tree has been complete since it got there.
+    is_above_mark: bool,
     /// The least resident memory with a complete tree.
     least_resident: Option<u64>,
     /// Whether the memory that the start has freed is given back.
@@ -50,13 +52,15 @@ impl MemoryWatch {
         }
         let above_start = self.least_resident.map_or(0, |least| least + limit / 100);
         let (mark, last_mark) = ((limit / 100 * MARK).max(above_start), limit / 100 * LAST_MARK);
-        self.largest_data = self.largest_data.or(data).filter(|_| resident >= mark);
 
-        Outlook {
-            is_short: (resident >= last_mark && (self.is_settled || self.largest_data.is_some()))
-                || self.largest_data.zip(data).is_some_and(|(largest, data)| data >= largest),
-            headroom: last_mark.saturating_sub(resident),
+        if !self.is_above_mark {
+            self.largest_data = self.largest_data.max(data.unwrap_or(0));
         }
+        self.is_above_mark = resident >= mark && (self.is_above_mark || data.is_some());
+
+        let are_gaps_full = self.is_above_mark && data.is_some_and(|data| data >= self.largest_data);
+        let is_at_last_mark = resident >= last_mark && (self.is_settled || self.is_above_mark);
+        Outlook { is_short: are_gaps_full || is_at_last_mark, headroom: last_mark.saturating_sub(resident) }
     }
 
     /// Until this call, a high resident memory only counts if it grows.
@@ -68,7 +72,7 @@ impl MemoryWatch {
     pub fn wants_snapshot(&mut self, newest: Zxid, data: u64) -> bool {
         let (known, peak) = self.peak;
         self.peak = (newest, if known == newest { peak.max(data) } else { data });
-        self.largest_data.is_some() && data < self.peak.1 / 4 * 3
+        self.is_above_mark && data < self.peak.1 / 4 * 3
     }
 }
 
@@ -112,6 +116,20 @@ mod tests {
 
         watch.settle();
         assert!(watch.outlook(950, 1000, Some(300)).is_short);
+    }
+
+    #[test]
+    fn deletes_count_if_the_mark_is_only_reached_after_them() {
+        let mut watch = MemoryWatch::default();
+        for (resident, data, is_short, what) in [
+            (780, 600, false, "below the mark"),
+            (795, 300, false, "half is deleted"),
+            (805, 300, false, "a snapshot has taken a little memory"),
+            (810, 599, false, "new znodes fit into the gaps"),
+            (810, 600, true, "as much as before"),
+        ] {
+            assert_eq!(watch.outlook(resident, 1000, Some(data)).is_short, is_short, "{what}");
+        }
     }
 
     #[test]
