@@ -37,6 +37,7 @@ pub mod replaced_files;
 pub(crate) mod request;
 pub(crate) mod settings;
 pub(crate) mod shared_tree;
+mod snapshot_checksum;
 pub(crate) mod snapshot_thread;
 pub mod snapshots;
 #[cfg(test)]

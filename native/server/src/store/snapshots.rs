@@ -3,6 +3,7 @@
 use super::compression::{Compressor, decompress};
 use super::log_file::LogFile;
 use super::pipeline;
+use super::snapshot_checksum;
 use super::write_buffer::WriteBuffer;
 use crate::metrics::report::Report;
 use crate::platform::file::free_space;
@@ -355,15 +356,22 @@ pub fn seems_valid(path: &Path, compression: Compression) -> bool {
     tail(path, compression).is_ok_and(|tail| looks_whole(&tail))
 }
 
-/// Whether all of a snapshot file can be read, and has the right checksums.
+/// Whether all of a snapshot file can be read, and has the right checksum.
 pub(super) fn is_intact(path: &Path, compression: Compression) -> bool {
-    let read_all = || -> Result<(), Unusable> {
-        let file = SnapshotFile::open(path, compression, ReadAhead::Off)?;
-        let mut parts = file.parts()?;
-        while !matches!(parts.next_part()?, SnapshotPart::End(_)) {}
-        Ok(())
+    let check = |file| match compression {
+        Compression::None => snapshot_checksum::is_right(file),
+        Compression::Gzip | Compression::Snappy => {
+            snapshot_checksum::is_right(decompress(file, compression).take(MAX_UNPACKED))
+        }
     };
-    read_all().inspect_err(|why| warn!("{} is damaged, so older files are kept: {why}", path.display())).is_ok()
+
+    let why = match File::open(path).and_then(|file| check(BufReader::with_capacity(AT_ONCE, file))) {
+        Ok(true) => return true,
+        Ok(false) => "its checksum is wrong".to_string(),
+        Err(error) => error.to_string(),
+    };
+    warn!("{} is damaged, so older files are kept: {why}", path.display());
+    false
 }
 
 /// The size of a snapshot file without compression. It has to be decompressed for that.

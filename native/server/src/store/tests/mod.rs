@@ -491,8 +491,7 @@ fn a_log_ahead_of_the_accepted_epoch_is_refused() {
     assert!(why.contains("ends with transaction 1:1, but acceptedEpoch is 0"), "{why}");
 }
 
-#[test]
-fn purging_keeps_all_files_that_a_start_needs() {
+fn disk_with_eight_snapshots() -> Disk {
     let disk = Disk::new();
     disk.last().expect("fresh");
     disk.run(epochs());
@@ -500,6 +499,12 @@ fn purging_keeps_all_files_that_a_start_needs() {
         disk.run(records([n]));
         disk.compact(z(n)).expect("made");
     }
+    disk
+}
+
+#[test]
+fn purging_keeps_all_files_that_a_start_needs() {
+    let disk = disk_with_eight_snapshots();
     for n in [7, 8] {
         fs::write(disk.dir().join(format!("snapshot.{:x}", z(n).0)), "torn").expect("written");
     }
@@ -515,13 +520,7 @@ fn purging_keeps_all_files_that_a_start_needs() {
 
 #[test]
 fn purging_keeps_a_good_snapshot_if_the_newest_are_damaged_inside() {
-    let disk = Disk::new();
-    disk.last().expect("fresh");
-    disk.run(epochs());
-    for n in 1..=8 {
-        disk.run(records([n]));
-        disk.compact(z(n)).expect("made");
-    }
+    let disk = disk_with_eight_snapshots();
     for n in 5..=8 {
         let path = disk.dir().join(format!("snapshot.{:x}", z(n).0));
         let mut bytes = fs::read(&path).expect("read");
