@@ -1,7 +1,6 @@
 //! Predicts the size of the next snapshot file.
 
 use crate::store::snapshots;
-use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use zebu_protocol::disk::names::Compression;
@@ -56,8 +55,7 @@ impl SnapshotSizes {
 
 impl Sizes {
     fn of(path: &Path, compression: Compression) -> io::Result<Sizes> {
-        let file = File::open(path)?;
-        Ok(Sizes { on_disk: file.metadata()?.len(), plain: snapshots::plain_size(file, compression)? })
+        Ok(Sizes { on_disk: path.metadata()?.len(), plain: snapshots::plain_size(path, compression)? })
     }
 }
 
@@ -65,6 +63,7 @@ impl Sizes {
 mod tests {
     use super::*;
     use crate::store::compression::Compressor;
+    use std::fs::File;
     use std::io::Write as _;
 
     #[test]

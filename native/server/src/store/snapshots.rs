@@ -358,14 +358,7 @@ pub fn seems_valid(path: &Path, compression: Compression) -> bool {
 
 /// Whether all of a snapshot file can be read, and has the right checksum.
 pub(super) fn is_intact(path: &Path, compression: Compression) -> bool {
-    let check = |file| match compression {
-        Compression::None => snapshot_checksum::is_right(file),
-        Compression::Gzip | Compression::Snappy => {
-            snapshot_checksum::is_right(decompress(file, compression).take(MAX_UNPACKED))
-        }
-    };
-
-    let why = match File::open(path).and_then(|file| check(BufReader::with_capacity(AT_ONCE, file))) {
+    let why = match content(path, compression).and_then(snapshot_checksum::is_right) {
         Ok(true) => return true,
         Ok(false) => "its checksum is wrong".to_string(),
         Err(error) => error.to_string(),
@@ -375,21 +368,27 @@ pub(super) fn is_intact(path: &Path, compression: Compression) -> bool {
 }
 
 /// The size of a snapshot file without compression. It has to be decompressed for that.
-pub(crate) fn plain_size(file: File, compression: Compression) -> io::Result<u64> {
-    io::copy(&mut decompress(BufReader::new(file), compression).take(MAX_UNPACKED), &mut io::sink())
+pub(crate) fn plain_size(path: &Path, compression: Compression) -> io::Result<u64> {
+    io::copy(&mut content(path, compression)?, &mut io::sink())
+}
+
+/// The uncompressed content of a file, for one pass beside a running server.
+fn content(path: &Path, compression: Compression) -> io::Result<impl Read + use<>> {
+    let limit = if compression == Compression::None { u64::MAX } else { MAX_UNPACKED };
+    Ok(decompress(files::open_uncached(path)?, compression).take(limit))
 }
 
 /// The last bytes of the uncompressed content.
 fn tail(path: &Path, compression: Compression) -> io::Result<Vec<u8>> {
     const LENGTH: usize = 5;
-    let mut file = fs::File::open(path)?;
     let mut tail = Vec::new();
     if compression == Compression::None {
+        let mut file = File::open(path)?;
         file.seek(SeekFrom::End(-(LENGTH as i64)))?;
         file.read_to_end(&mut tail)?;
         return Ok(tail);
     }
-    let mut reader = decompress(BufReader::new(file), compression).take(MAX_UNPACKED);
+    let mut reader = content(path, compression)?;
     let mut part = vec![0; 64 << 10];
     loop {
         let count = match reader.read(&mut part) {

@@ -3,7 +3,7 @@
 use crate::platform::file::SyncExt as _;
 use crate::platform::{self, page_cache};
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, BufReader, Read as _, Write as _};
+use std::io::{self, BufReader, Read, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::Once;
 use tracing::warn;
@@ -65,6 +65,21 @@ pub fn open(path: &Path, read_ahead: ReadAhead) -> io::Result<BufReader<File>> {
         page_cache::disable_read_ahead(&file);
     }
     Ok(BufReader::with_capacity(AT_ONCE, file))
+}
+
+/// Opens a large file that is read once while a server writes its log. It doesn't fill the system's cache.
+pub(crate) fn open_uncached(path: &Path) -> io::Result<impl Read + Send + use<>> {
+    let file = open(path, ReadAhead::Off)?.into_inner();
+    Ok(BufReader::with_capacity(AT_ONCE, Uncached(file)))
+}
+
+struct Uncached(File);
+
+impl Read for Uncached {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        page_cache::evict(&self.0)?;
+        self.0.read(buffer)
+    }
 }
 
 /// Reads a whole file.
