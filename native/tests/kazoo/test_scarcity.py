@@ -99,7 +99,7 @@ class Scarcity(EnsembleTest):
 
         filler.fill()
         ensemble[2].wait_for_log("Server 1 is short of disk")
-        self.assertEqual(json.loads(ensemble[1].four_letters("hlth"))["short_of"], "disk")
+        wait_for("it has caught up", lambda: json.loads(ensemble[1].four_letters("hlth"))["short_of"] == "disk")
         ensemble[1].stop()
         filler.await_room()
 
