@@ -115,6 +115,19 @@ class Scarcity(EnsembleTest):
         ensemble[1].process.send_signal(signal.SIGCONT)
         self.fill_and_recover(filler, rounds=1)
 
+    def test_a_fast_writer_does_not_leave_a_small_follower_behind(self):
+        ensemble = self.begin([100, None, None], memoryLimitInKb=1 << 20, **AUTOPURGE)
+        client, value = ensemble.client(ensemble[2]), os.urandom(200_000)
+        for number in range(60):
+            client.create(f"/{number}", value)
+
+        for _ in range(40):
+            for request in [client.set_async(f"/{number}", value) for number in range(15)]:
+                request.get(timeout=PATIENCE)
+
+        self.assertEqual(synced(ensemble.client(ensemble[1])).exists("/0").version, 40)
+        self.assertEqual(ensemble.log_lines("the other server is not reading"), [])
+
     def test_values_fill_the_memory(self):
         limit_kib = 160 << 10
         ensemble = self.begin([None, None, None], memoryLimitInKb=limit_kib, forceSync="no")

@@ -21,6 +21,7 @@ pub use volumes::{log_file_limit, log_reserve};
 
 use crate::metrics::report::Report;
 use parking_lot::{Condvar, Mutex};
+use std::num::NonZeroU64;
 use std::time::Duration;
 use zebu_live::checkup::Resource;
 use zebu_protocol::id::Zxid;
@@ -46,6 +47,8 @@ pub struct Findings {
     pub after_snapshot: Zxid,
     /// The size of the data, as in a snapshot, at which the disk will be short. `None` if that is far away.
     pub capacity: Option<u64>,
+    /// The bytes of writes per second with which this server keeps up as a follower. `None` if its log has plenty of room.
+    pub write_rate: Option<NonZeroU64>,
     /// The expected size of the next snapshot file.
     snapshot_bytes: u64,
 }

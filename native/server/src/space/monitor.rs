@@ -15,6 +15,7 @@ use crate::store::shared_tree::SharedTree;
 use crate::support::files::{self, FileError};
 use crate::support::memory_limit::usable_memory;
 use std::io;
+use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -41,6 +42,14 @@ const PACED_HEADROOM_PARTS: u64 = 256;
 
 /// How far a leader lets the data exceed a follower's room. A follower that keeps up has noticed its shortage by then.
 const OVERSHOOT: u64 = 2 * MIN_ALLOWANCE;
+
+/// How many allowances the owner thread gets if it always waits for [`MAX_WAIT`].
+const ALLOWANCES_PER_SECOND: u64 = 1000 / MAX_WAIT.as_millis() as u64;
+
+/// The limits of the rate that a follower asks for, in bytes per second. With less room it refuses writes, and with more
+/// it asks for no rate.
+const MIN_WRITE_RATE: u64 = 2 << 20;
+const MAX_WRITE_RATE: u64 = 256 << 20;
 
 /// About the memory that a znode needs in addition to its size in a snapshot.
 const ZNODE_OVERHEAD: u64 = 128;
@@ -171,11 +180,12 @@ impl Worker {
 
         let on_disk = disks.iter().map(|one| one.outlook.headroom.unsigned_abs()).min().unwrap_or(u64::MAX);
         self.limit_clients(on_disk, resident, limit);
-        self.watched.backlog.set_log_room(disks.iter().map(|one| one.disk.log_room()).min().unwrap_or(u64::MAX));
 
         let headroom = on_disk.min(memory.headroom);
         let parts = if self.findings.advice == SnapshotAdvice::Now { PACED_HEADROOM_PARTS } else { HEADROOM_PARTS };
-        self.publish(&before, taken + MIN_ALLOWANCE.max(headroom / parts));
+        let allowance = MIN_ALLOWANCE.max(headroom / parts);
+        self.limit_leader(&disks, allowance);
+        self.publish(&before, taken + allowance);
 
         self.warn(&disks, resident, limit);
         disks.iter().any(|Measured { outlook, .. }| outlook.wants_purge)
@@ -240,6 +250,21 @@ impl Worker {
         clients.set_disk_room(usize::try_from(on_disk / (2 * HEADROOM_PARTS)).unwrap_or(usize::MAX));
     }
 
+    /// A follower slows down in two ways: it takes a second to fill its log's room, and it waits after each allowance
+    /// during early snapshots. It asks for about half of that speed, so that it doesn't fall behind.
+    fn limit_leader(&mut self, disks: &[Measured], allowance: u64) {
+        let room = disks.iter().map(|one| one.disk.log_room()).min().unwrap_or(u64::MAX);
+        self.watched.backlog.set_log_room(room);
+
+        let mut rate = room / 2;
+        if self.findings.advice == SnapshotAdvice::Now {
+            rate = rate.min((allowance + MIN_ALLOWANCE).saturating_mul(ALLOWANCES_PER_SECOND));
+        }
+
+        let rate = rate.next_multiple_of(MIN_WRITE_RATE).max(MIN_WRITE_RATE);
+        self.findings.write_rate = if rate < MAX_WRITE_RATE { NonZeroU64::new(rate) } else { None };
+    }
+
     fn warn(&mut self, disks: &[Measured], resident: u64, limit: u64) {
         let fullest = disks.iter().max_by_key(|one| one.outlook.restriction);
         let elsewhere = self.watched.space.in_force().filter(|shortage| shortage.server != self.watched.id);
@@ -261,7 +286,7 @@ impl Worker {
         drop(state);
         space.changed.notify_all();
 
-        let news = |findings: &Findings| (findings.shortage(), findings.advice, findings.capacity);
+        let news = |findings: &Findings| (findings.shortage(), findings.advice, findings.capacity, findings.write_rate);
         if news(&findings) != news(before) || findings.advice == SnapshotAdvice::Now {
             (self.watched.wake_owner)();
         }

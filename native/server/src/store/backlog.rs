@@ -1,5 +1,6 @@
 //! What the disk has been given and has not synced yet. All of it is in memory, so those who bring more have to wait.
 
+use super::write_rate::WriteRate;
 use crate::support::memory_limit::queue_limit;
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -50,6 +51,8 @@ pub struct DiskBacklog {
     synced: Notify,
     /// The bytes of log that the disk can take before snapshots have to make room.
     log_room: AtomicU64,
+    /// How fast the followers can take writes.
+    pub write_rate: WriteRate,
 }
 
 impl DiskBacklog {
@@ -62,6 +65,7 @@ impl DiskBacklog {
             hangs: AtomicBool::new(false),
             synced: Notify::new(),
             log_room: AtomicU64::new(u64::MAX),
+            write_rate: WriteRate::unlimited(),
         }
     }
 
@@ -79,7 +83,7 @@ impl DiskBacklog {
     pub fn admits(&self, source: Source) -> bool {
         let has_room = self.bytes() <= queue_limit();
         match source {
-            Source::Client => has_room && !self.hangs.load(SeqCst),
+            Source::Client => has_room && !self.hangs.load(SeqCst) && self.write_rate.wait().is_none(),
             // A learner whose disk hangs leaves its leader.
             Source::Leader => has_room,
             // Acknowledgements arrive behind forwarded writes. A leader whose disk is only slow must get them.
@@ -95,10 +99,15 @@ impl DiskBacklog {
     pub async fn room_for(&self, source: Source) {
         loop {
             let synced = self.synced.notified();
+            let wait = self.write_rate.wait();
             if self.admits(source) {
                 return;
             }
-            synced.await;
+
+            match (source, wait) {
+                (Source::Client, Some(wait)) => tokio::time::sleep(wait).await,
+                (Source::Client, None) | (Source::Leader | Source::Learner, _) => synced.await,
+            }
         }
     }
 
@@ -155,6 +164,8 @@ impl DiskBacklog {
 
     /// Records of this [`weight`] were queued.
     pub(super) fn add(&self, bytes: usize, now: Instant) {
+        self.write_rate.add(bytes, now);
+
         let mut progress_at = self.progress_at.lock();
         if self.bytes.fetch_add(bytes, SeqCst) == 0 {
             *progress_at = now;

@@ -45,3 +45,4 @@ mod tests;
 pub(crate) mod thread;
 pub(crate) mod unused_dir;
 mod write_buffer;
+mod write_rate;

@@ -77,10 +77,12 @@ impl Admission {
         let server = outputs.context.cfg.id;
         let shortage =
             self.findings.shortage().map(|(restriction, resource)| Shortage { restriction, resource, server });
-        let own = Report { shortage, capacity: self.findings.capacity };
+        let own = Report { shortage, capacity: self.findings.capacity, write_rate: self.findings.write_rate };
 
         let data = || outputs.context.tree.read(|state| state.tree.snapshot_size());
-        let in_force = self.reports.exchange(own, data, peer, outputs.quorum.as_ref());
+        let Report { shortage: in_force, write_rate, .. } =
+            self.reports.exchange(own, data, peer, outputs.quorum.as_ref());
+        outputs.context.disk.write_rate.set(write_rate);
 
         if std::mem::replace(&mut self.in_force, in_force) != in_force {
             outputs.context.space.set_in_force(in_force);

@@ -1,7 +1,8 @@
 //! Servers tell each other about shortages. A follower reports its own, and the leader tells all learners the worst one.
 //!
 //! A follower that is behind would notice its shortage only after the others have committed too much. So it also reports
-//! how much data its disk can take, and the leader compares that with its own tree.
+//! how much data its disk can take, and the leader compares that with its own tree. And it reports how fast it can take
+//! writes; the leader tells all learners the lowest rate, and each server holds its clients to it.
 //!
 //! The packets have types that Apache's server doesn't use, and only Zebu servers get them. Each has a number in place of
 //! its zxid. It is sent when that changes, so never while all servers have plenty of room.
@@ -12,6 +13,7 @@ use crate::peers::quorum::Quorum;
 use crate::space::{Restriction, Shortage};
 use crate::support::mailbox::OwnerMessage;
 use std::collections::BTreeMap;
+use std::num::NonZeroU64;
 use zebu_live::checkup::Resource;
 use zebu_protocol::id::{ConnId, ServerId, Zxid};
 use zebu_protocol::input::Input;
@@ -21,6 +23,7 @@ use zebu_protocol::zab::{Peer, Role};
 /// The packet types: "ZBS" and a number.
 const SHORTAGE: i32 = 0x5a42_5301;
 const CAPACITY: i32 = 0x5a42_5302;
+const WRITE_RATE: i32 = 0x5a42_5303;
 
 /// What a server says about its space.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,6 +31,8 @@ pub(super) struct Report {
     pub shortage: Option<Shortage>,
     /// The size of the data, as in a snapshot, at which its disk will be short.
     pub capacity: Option<u64>,
+    /// The bytes of writes per second that it can take.
+    pub write_rate: Option<NonZeroU64>,
 }
 
 /// The last report that was received and sent on each quorum connection. Empty ones are left out.
@@ -49,6 +54,7 @@ impl Reports {
             match *kind {
                 SHORTAGE => report.shortage = Shortage::decode(zxid.0),
                 CAPACITY => report.capacity = u64::try_from(zxid.0).ok(),
+                WRITE_RATE => report.write_rate = u64::try_from(zxid.0).ok().and_then(NonZeroU64::new),
                 _ => return true,
             }
             replace(&mut self.received, *conn, report);
@@ -56,16 +62,18 @@ impl Reports {
         });
     }
 
-    /// Sends what has changed. Returns the worst shortage that this server knows of. `data` returns the size of its tree.
+    /// Sends what has changed. Returns the limits that hold for this server's clients. `data` returns the size of its tree.
     pub fn exchange(
         &mut self,
         own: Report,
         data: impl Fn() -> u64,
         peer: &Peer,
         quorum: Option<&Quorum<OwnerRequest>>,
-    ) -> Option<Shortage> {
+    ) -> Report {
         let is_quiet = own == Report::default() && self.received.is_empty() && self.sent.is_empty();
-        let Some(quorum) = quorum.filter(|_| !is_quiet) else { return own.shortage };
+        let Some(quorum) = quorum.filter(|_| !is_quiet) else {
+            return Report { shortage: own.shortage, ..Report::default() };
+        };
 
         let open = connections(peer);
         self.received.retain(|conn, _| open.contains_key(conn));
@@ -75,14 +83,17 @@ impl Reports {
         let me = peer.state().config.id;
         let counts = |shortage: &Shortage| shortage.server != me && peer.members().is_voter(shortage.server);
         let others = open.iter().filter_map(|(conn, server)| self.received.get(conn)?.shortage_with(&data, *server));
-        let worst = others.filter(counts).max().max(own.shortage);
+        let shortage = others.filter(counts).max().max(own.shortage);
 
-        let is_leader = matches!(peer.role(), Role::Leading(_));
-        let news = if is_leader { Report { shortage: worst, capacity: None } } else { own };
+        let voters = open.iter().filter(|(_, server)| peer.members().is_voter(**server));
+        let write_rate = voters.filter_map(|(conn, _)| self.received.get(conn)?.write_rate).min();
+        let in_force = Report { shortage, capacity: None, write_rate };
+
+        let news = if matches!(peer.role(), Role::Leading(_)) { in_force } else { own };
         for (conn, _) in open.into_iter().filter(|(_, server)| is_ready(peer, *server)) {
             self.send(conn, news, quorum);
         }
-        worst
+        in_force
     }
 
     /// Sends the parts of a report that the other server doesn't know yet.
@@ -104,9 +115,13 @@ impl Report {
     }
 
     /// The type and the number of each packet.
-    fn packets(&self) -> [(i32, i64); 2] {
-        let capacity = self.capacity.and_then(|bytes| i64::try_from(bytes).ok()).unwrap_or(-1);
-        [(CAPACITY, capacity), (SHORTAGE, Shortage::encode(self.shortage))]
+    fn packets(&self) -> [(i32, i64); 3] {
+        let number = |bytes: Option<u64>| bytes.and_then(|bytes| i64::try_from(bytes).ok()).unwrap_or(-1);
+        [
+            (CAPACITY, number(self.capacity)),
+            (WRITE_RATE, number(self.write_rate.map(NonZeroU64::get))),
+            (SHORTAGE, Shortage::encode(self.shortage)),
+        ]
     }
 }
 
