@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import random
 import signal
 
 from command_line import zebu
@@ -136,6 +137,19 @@ class Scarcity(EnsembleTest):
         self.assertTrue(ensemble.log_lines("is short of memory"))
         for server in ensemble.servers.values():
             self.assertLess(peak_kib(server), limit_kib)
+
+    def test_memory_is_returned_after_deletes_during_a_snapshot(self):
+        limit_kib, slow_snapshots = 256 << 10, {"snapshot.compression.method": "gz", "snapCount": 1000}
+        server = self.begin([None], memoryLimitInKb=limit_kib, forceSync="no", **slow_snapshots)[1]
+        filler = Filler(self.ensemble.client(), 20_000, 50)
+        filler.fill()
+
+        random.Random(1).shuffle(filler.created)
+        for request in [filler.client.delete_async(path) for path in filler.created]:
+            request.get(timeout=PATIENCE)
+
+        wait_for("the memory is below its mark", lambda: server.resident_kib() < limit_kib * 0.8)
+        filler.await_room()
 
     def test_a_start_does_not_copy_the_znodes_that_the_log_deletes(self):
         ensemble = self.begin([None], forceSync="no")

@@ -41,6 +41,8 @@ pub struct Findings {
     disk: Option<Restriction>,
     /// Whether the memory allows no growth.
     is_memory_short: bool,
+    /// Whether the resident memory is above its mark, even if the data has shrunk since.
+    pub is_memory_high: bool,
     /// What to do about the next snapshot.
     pub advice: SnapshotAdvice,
     /// The snapshot that was the newest one for this advice.

@@ -174,6 +174,7 @@ impl Worker {
 
         self.findings.disk = self.disk_restriction(&disks);
         self.findings.is_memory_short = memory.is_short;
+        self.findings.is_memory_high = self.memory.is_above_mark();
         self.findings.advice = if is_serving { self.advice(&disks, plain_size, data) } else { SnapshotAdvice::WhenDue };
         let capacity = disks.iter().find_map(|one| one.outlook.growth).map(|growth| plain_size + growth + OVERSHOOT);
         self.findings.capacity = if is_serving { capacity } else { None };
@@ -287,7 +288,7 @@ impl Worker {
         space.changed.notify_all();
 
         let news = |findings: &Findings| (findings.shortage(), findings.advice, findings.capacity, findings.write_rate);
-        if news(&findings) != news(before) || findings.advice == SnapshotAdvice::Now {
+        if news(&findings) != news(before) || findings.advice == SnapshotAdvice::Now || findings.is_memory_high {
             (self.watched.wake_owner)();
         }
     }

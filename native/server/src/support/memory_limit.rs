@@ -32,3 +32,11 @@ pub fn queue_limit() -> usize {
 pub fn return_free_memory() {
     drop(std::hint::black_box(Vec::<u8>::with_capacity(1 << 20)));
 }
+
+/// Lets the allocator notice which of this thread's blocks other threads have freed. Each such block keeps a whole page in
+/// use until then. The allocator only looks after this many allocations that are not tiny.
+pub fn collect_freed_blocks() {
+    for _ in 0..10_000 {
+        drop(std::hint::black_box(Vec::<u8>::with_capacity(2 << 10)));
+    }
+}

@@ -12,8 +12,10 @@ use crate::context::OwnerRequest;
 use crate::space::{Findings, Restriction, Shortage};
 use crate::store::shared_tree::SharedTree;
 use crate::support::mailbox::{OwnerMessage, packet_weight};
+use crate::support::memory_limit::collect_freed_blocks;
 use apache_leader::ApacheLeader;
 use reports::{Report, Reports};
+use std::time::{Duration, Instant};
 use zebu_protocol::effect::Serving;
 use zebu_protocol::input::{Input, Submission};
 use zebu_protocol::server::{ReadStore as _, Server};
@@ -24,6 +26,9 @@ use zebu_protocol::zab::Peer;
 /// About the most memory that a small write adds in addition to its own bytes.
 const WRITE_OVERHEAD: usize = 512;
 
+/// How often freed memory is collected while the resident memory is high.
+const COLLECT_INTERVAL: Duration = Duration::from_millis(250);
+
 type Batch = Vec<OwnerMessage<OwnerRequest>>;
 
 /// The owner thread's view of the space on all voters.
@@ -33,6 +38,8 @@ pub struct Admission {
     in_force: Option<Shortage>,
     /// The bytes of the writes in the last batch.
     taken: usize,
+    /// When freed memory was last collected.
+    collected_at: Option<Instant>,
     serving: Option<Serving>,
     reports: Reports,
     apache_leader: ApacheLeader,
@@ -71,6 +78,12 @@ impl Admission {
 
         self.findings = space.take(std::mem::take(&mut self.taken) as u64);
         self.update(server.peer(), outputs);
+
+        // This thread owns the memory of the znodes, but snapshots and readers free some of it.
+        if self.findings.is_memory_high && self.collected_at.is_none_or(|at| at.elapsed() >= COLLECT_INTERVAL) {
+            self.collected_at = Some(Instant::now());
+            collect_freed_blocks();
+        }
     }
 
     fn update(&mut self, peer: &Peer, outputs: &Outputs) {
