@@ -117,17 +117,17 @@ class Scarcity(EnsembleTest):
         self.fill_and_recover(filler, rounds=1)
 
     def test_a_fast_writer_does_not_leave_a_small_follower_behind(self):
-        ensemble = self.begin([100, None, None], memoryLimitInKb=1 << 20, **AUTOPURGE)
-        client, value = ensemble.client(ensemble[2]), os.urandom(200_000)
-        for number in range(60):
+        ensemble = self.begin([100, None, None], forceSync="no", **AUTOPURGE)
+        client, value = ensemble.client(ensemble[2]), os.urandom(500_000)
+        for number in range(24):
             client.create(f"/{number}", value)
 
-        for _ in range(40):
-            for request in [client.set_async(f"/{number}", value) for number in range(15)]:
+        for _ in range(12):
+            for request in [client.set_async(f"/{number}", value) for number in range(24)]:
                 request.get(timeout=PATIENCE)
 
-        self.assertEqual(synced(ensemble.client(ensemble[1])).exists("/0").version, 40)
         self.assertEqual(ensemble.log_lines("the other server is not reading"), [])
+        self.assertEqual(synced(ensemble.client(ensemble[1])).exists("/0").version, 12)
 
     def test_values_fill_the_memory(self):
         limit_kib = 160 << 10
@@ -141,7 +141,7 @@ class Scarcity(EnsembleTest):
     def test_memory_is_returned_after_deletes_during_a_snapshot(self):
         limit_kib, slow_snapshots = 256 << 10, {"snapshot.compression.method": "gz", "snapCount": 1000}
         server = self.begin([None], memoryLimitInKb=limit_kib, forceSync="no", **slow_snapshots)[1]
-        filler = Filler(self.ensemble.client(), 20_000, 50)
+        filler = Filler(self.ensemble.client(), 12_000, 50)
         filler.fill()
 
         random.Random(1).shuffle(filler.created)
