@@ -148,7 +148,7 @@ class Scarcity(EnsembleTest):
         for request in [filler.client.delete_async(path) for path in filler.created]:
             request.get(timeout=PATIENCE)
 
-        wait_for("the memory is below its mark", lambda: server.resident_kib() < limit_kib * 0.8)
+        wait_for("the memory is returned", lambda: server.resident_kib() < limit_kib * 0.6)
         filler.await_room()
 
     def test_a_start_does_not_copy_the_znodes_that_the_log_deletes(self):

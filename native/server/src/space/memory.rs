@@ -63,11 +63,6 @@ impl MemoryWatch {
         Outlook { is_short: are_gaps_full || is_at_last_mark, headroom: last_mark.saturating_sub(resident) }
     }
 
-    /// Whether the resident memory was above the mark at the last [`MemoryWatch::outlook`].
-    pub fn is_above_mark(&self) -> bool {
-        self.is_above_mark
-    }
-
     /// Until this call, a high resident memory only counts if it grows.
     pub fn settle(&mut self) {
         self.is_settled = true;

@@ -41,7 +41,7 @@ pub struct Findings {
     disk: Option<Restriction>,
     /// Whether the memory allows no growth.
     is_memory_short: bool,
-    /// Whether the resident memory is above its mark, even if the data has shrunk since.
+    /// Whether the resident memory is above half of its limit.
     pub is_memory_high: bool,
     /// What to do about the next snapshot.
     pub advice: SnapshotAdvice,

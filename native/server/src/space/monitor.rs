@@ -174,7 +174,7 @@ impl Worker {
 
         self.findings.disk = self.disk_restriction(&disks);
         self.findings.is_memory_short = memory.is_short;
-        self.findings.is_memory_high = self.memory.is_above_mark();
+        self.findings.is_memory_high = resident > limit / 2;
         self.findings.advice = if is_serving { self.advice(&disks, plain_size, data) } else { SnapshotAdvice::WhenDue };
         let capacity = disks.iter().find_map(|one| one.outlook.growth).map(|growth| plain_size + growth + OVERSHOOT);
         self.findings.capacity = if is_serving { capacity } else { None };
