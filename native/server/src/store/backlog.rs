@@ -33,6 +33,8 @@ const MIN_PAUSE: Duration = Duration::from_millis(2);
 pub enum Source {
     /// A client of this server.
     Client,
+    /// The same, if it has sent much.
+    BusyClient,
     /// The leader of this server.
     Leader,
     /// A learner of this server.
@@ -83,7 +85,8 @@ impl DiskBacklog {
     pub fn admits(&self, source: Source) -> bool {
         let has_room = self.bytes() <= queue_limit();
         match source {
-            Source::Client => has_room && !self.hangs.load(SeqCst) && self.write_rate.wait().is_none(),
+            Source::Client => has_room && !self.hangs.load(SeqCst),
+            Source::BusyClient => self.admits(Source::Client) && self.write_rate.wait().is_none(),
             // A learner whose disk hangs leaves its leader.
             Source::Leader => has_room,
             // Acknowledgements arrive behind forwarded writes. A leader whose disk is only slow must get them.
@@ -105,8 +108,8 @@ impl DiskBacklog {
             }
 
             match (source, wait) {
-                (Source::Client, Some(wait)) => tokio::time::sleep(wait).await,
-                (Source::Client, None) | (Source::Leader | Source::Learner, _) => synced.await,
+                (Source::BusyClient, Some(wait)) => tokio::time::sleep(wait).await,
+                (Source::BusyClient, None) | (Source::Client | Source::Leader | Source::Learner, _) => synced.await,
             }
         }
     }
@@ -214,6 +217,17 @@ mod tests {
         backlog.add(LEARNERS_READ_FACTOR * queue_limit(), now);
         assert_eq!(admitted(&backlog), [false; 3]);
         backlog.remove(LEARNERS_READ_FACTOR * queue_limit() + 1, now);
+        assert_eq!(admitted(&backlog), [true; 3]);
+    }
+
+    #[test]
+    fn only_busy_clients_keep_to_the_write_rate() {
+        let backlog = DiskBacklog::new(SYNC_TIME);
+        backlog.write_rate.set(std::num::NonZeroU64::new(1));
+        assert!(backlog.admits(Source::BusyClient));
+
+        backlog.add(100, Instant::now() + SYNC_TIME);
+        assert!(!backlog.admits(Source::BusyClient));
         assert_eq!(admitted(&backlog), [true; 3]);
     }
 

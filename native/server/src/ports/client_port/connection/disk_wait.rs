@@ -9,11 +9,19 @@ use zebu_protocol::wire::op::OpCode;
 /// The place of the session in the first frame: after the length, the protocol, the last zxid and the timeout.
 const SESSION_IN_HANDSHAKE: Range<usize> = 20..28;
 
+/// A client with at most this many bytes of waiting requests is not busy.
+const SMALL_INPUT: usize = 4 << 10;
+
 impl Connection {
     /// Decides whether the next frame may be processed now. Clients can always read, and resume their sessions.
     pub(super) fn disk_admits_next(&mut self) -> bool {
-        self.waits_for_disk = !self.context.disk.admits(Source::Client) && self.next_needs_disk();
+        self.waits_for_disk = !self.context.disk.admits(self.source()) && self.next_needs_disk();
         !self.waits_for_disk
+    }
+
+    /// Whether this client has to keep to the ensemble's write rate. Otherwise a fast one could starve all others.
+    pub(super) fn source(&self) -> Source {
+        if self.incoming.bytes.len() > SMALL_INPUT { Source::BusyClient } else { Source::Client }
     }
 
     fn next_needs_disk(&self) -> bool {

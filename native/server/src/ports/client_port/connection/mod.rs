@@ -31,7 +31,6 @@ use crate::context::trace_mask::Kind;
 use crate::kerberos::{Acceptor, Exchange};
 use crate::monitoring::four_letter;
 use crate::ports::turn::Turn;
-use crate::store::backlog::Source;
 use bytes::{Bytes, BytesMut};
 use found_read::FoundRead;
 use incoming::Incoming;
@@ -219,6 +218,7 @@ impl Connection {
                 self.incoming.make_room();
             }
             self.report(None);
+            let source = self.source();
             tokio::select! {
                 biased;
                 () = self.handle.woken() => {}
@@ -239,7 +239,7 @@ impl Connection {
                         self.context.metrics.counters.request_throttle_wait_count.fetch_add(1, Relaxed);
                     }
                 }
-                () = self.context.disk.room_for(Source::Client), if self.waits_for_disk => {}
+                () = self.context.disk.room_for(source), if self.waits_for_disk => {}
                 () = &mut timer => {
                     if wake_at < limit {
                         self.trim();
