@@ -18,7 +18,7 @@ const FULL: usize = 16 * 1024;
 
 /// The size of a batch in bytes. Packets are sent between two batches, and a larger one could exceed what may wait for a
 /// peer before anything is sent.
-const BATCH_BYTES: usize = 1 << 20;
+pub const BATCH_BYTES: usize = 1 << 20;
 
 /// A message for the owner thread: an input for the core, or a request `Q` for the thread itself.
 #[derive(Debug)]

@@ -9,12 +9,13 @@ mod reports;
 
 use super::Outputs;
 use crate::context::OwnerRequest;
-use crate::space::{Findings, Restriction, Shortage};
+use crate::space::{Findings, Restriction, Shortage, SnapshotAdvice};
 use crate::store::shared_tree::SharedTree;
-use crate::support::mailbox::{OwnerMessage, packet_weight};
+use crate::support::mailbox::{BATCH_BYTES, OwnerMessage, packet_weight};
 use crate::support::memory_limit::collect_freed_blocks;
 use apache_leader::ApacheLeader;
 use reports::{Report, Reports};
+use std::num::NonZeroU64;
 use std::time::{Duration, Instant};
 use zebu_protocol::effect::Serving;
 use zebu_protocol::input::{Input, Submission};
@@ -25,6 +26,9 @@ use zebu_protocol::zab::Peer;
 
 /// About the most memory that a small write adds in addition to its own bytes.
 const WRITE_OVERHEAD: usize = 512;
+
+/// A follower that is behind asks for this part of its usual write rate.
+const CATCH_UP_PARTS: u64 = 4;
 
 /// How often freed memory is collected while the resident memory is high.
 const COLLECT_INTERVAL: Duration = Duration::from_millis(250);
@@ -38,6 +42,8 @@ pub struct Admission {
     in_force: Option<Shortage>,
     /// The bytes of the writes in the last batch.
     taken: usize,
+    /// Whether that batch was full, so that more writes may be waiting.
+    is_behind: bool,
     /// When freed memory was last collected.
     collected_at: Option<Instant>,
     serving: Option<Serving>,
@@ -65,6 +71,7 @@ impl Admission {
         }
 
         self.taken = batch.iter().map(weight).sum();
+        self.is_behind = self.taken >= BATCH_BYTES;
     }
 
     /// To be called when the effects of the batch are carried out. It may wait briefly for a measurement.
@@ -90,7 +97,7 @@ impl Admission {
         let server = outputs.context.cfg.id;
         let shortage =
             self.findings.shortage().map(|(restriction, resource)| Shortage { restriction, resource, server });
-        let own = Report { shortage, capacity: self.findings.capacity, write_rate: self.findings.write_rate };
+        let own = Report { shortage, capacity: self.findings.capacity, write_rate: self.write_rate() };
 
         let data = || outputs.context.tree.read(|state| state.tree.snapshot_size());
         let Report { shortage: in_force, write_rate, .. } =
@@ -100,6 +107,13 @@ impl Admission {
         if std::mem::replace(&mut self.in_force, in_force) != in_force {
             outputs.context.space.set_in_force(in_force);
         }
+    }
+
+    /// The rate that this server asks its leader for. Early snapshots may slow it down more than the findings assume.
+    fn write_rate(&self) -> Option<NonZeroU64> {
+        let must_catch_up = self.is_behind && self.findings.advice == SnapshotAdvice::Now;
+        let parts = if must_catch_up { CATCH_UP_PARTS } else { 1 };
+        self.findings.write_rate.and_then(|rate| NonZeroU64::new(rate.get() / parts))
     }
 }
 
