@@ -25,6 +25,9 @@ const SHORTAGE: i32 = 0x5a42_5301;
 const CAPACITY: i32 = 0x5a42_5302;
 const WRITE_RATE: i32 = 0x5a42_5303;
 
+/// The write rate while clients would otherwise outrun a learner's sync. The learner keeps all of that sync in memory.
+const SYNC_RATE: NonZeroU64 = NonZeroU64::new(16 << 20).unwrap();
+
 /// What a server says about its space.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Report {
@@ -70,7 +73,9 @@ impl Reports {
         peer: &Peer,
         quorum: Option<&Quorum<OwnerRequest>>,
     ) -> Report {
-        let is_quiet = own == Report::default() && self.received.is_empty() && self.sent.is_empty();
+        let sync_rate = quorum.is_some_and(Quorum::is_outrunning_learner).then_some(SYNC_RATE);
+        let is_quiet =
+            own == Report::default() && sync_rate.is_none() && self.received.is_empty() && self.sent.is_empty();
         let Some(quorum) = quorum.filter(|_| !is_quiet) else {
             return Report { shortage: own.shortage, ..Report::default() };
         };
@@ -86,7 +91,7 @@ impl Reports {
         let shortage = others.filter(counts).max().max(own.shortage);
 
         let voters = open.iter().filter(|(_, server)| peer.members().is_voter(**server));
-        let write_rate = voters.filter_map(|(conn, _)| self.received.get(conn)?.write_rate).min();
+        let write_rate = voters.filter_map(|(conn, _)| self.received.get(conn)?.write_rate).chain(sync_rate).min();
         let in_force = Report { shortage, capacity: None, write_rate };
 
         let news = if matches!(peer.role(), Role::Leading(_)) { in_force } else { own };

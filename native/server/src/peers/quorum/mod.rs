@@ -63,6 +63,9 @@ const QUEUE_BYTES: usize = 64 << 20;
 /// The same limit as a part of a small memory. A stalled peer must not take the room that is left above a full tree.
 const QUEUE_PARTS_OF_MEMORY: usize = 16;
 
+/// A sync usually needs the snapshot or the log, and once more what was written meanwhile.
+const USUAL_HISTORY_ROUNDS: u32 = 2;
+
 /// The size up to which messages are combined into one write.
 const WRITE_BYTES: usize = 256 << 10;
 
@@ -165,6 +168,8 @@ struct Queue {
     messages: UnboundedSender<Outgoing>,
     backlog: Arc<Backlog>,
     limit: Limit,
+    /// How many parts of the history were sent from the disk. Each has what was written during the one before.
+    history_rounds: u32,
     /// Signals that the core has closed the connection.
     dropped: Arc<Notify>,
     /// Whether the socket stays open after the last message, until the peer has closed its side.
@@ -330,6 +335,7 @@ impl<Q: Send + 'static> Quorum<Q> {
         let mut open = self.shared.open.lock();
         let Some(queue) = open.get_mut(&conn) else { return };
         queue.limit = Limit::History;
+        queue.history_rounds = queue.history_rounds.saturating_add(1);
         queue.hand_over_turn();
         let (pieces, taken) = channel(history::PIECES);
         let (files, mailbox) = (self.files.clone(), self.shared.mailbox.clone());
@@ -343,6 +349,13 @@ impl<Q: Send + 'static> Quorum<Q> {
                 self.shared.mailbox.push(Input::HistoryFailed { conn, why: HistoryFault::Interrupted });
             }
         }
+    }
+
+    /// Whether clients write so fast that the sync of a learner doesn't end.
+    pub fn is_outrunning_learner(&self) -> bool {
+        let is_outrun =
+            |queue: &Queue| matches!(queue.limit, Limit::History) && queue.history_rounds > USUAL_HISTORY_ROUNDS;
+        self.shared.open.lock().values().any(is_outrun)
     }
 
     /// The peer's address and what waits for it, if the connection is open.
@@ -485,6 +498,7 @@ impl<Q: Send + 'static> Shared<Q> {
             packets_in_turn: 0,
             remote,
             limit,
+            history_rounds: 0,
             dropped: dropped.clone(),
             awaits_peer: awaits_peer.clone(),
         };
