@@ -40,6 +40,26 @@ async fn writes_that_clients_wait_for_do_not_count_towards_the_limit() {
     }
 }
 
+#[tokio::test]
+async fn a_learner_is_outrun_from_the_third_round_until_its_sync_ends() {
+    let (quorum, ours, theirs) = connected().await;
+    let conns = crate::clients::client_conns::ClientConns::new(1 << 20);
+    let tree = SharedTree::new(conns.into(), crate::metrics::Metrics::new().into());
+    let opened = |conn| {
+        let after_round = |_| {
+            quorum.send_history(conn, HistoryRequest::Continue { after: Zxid(1), upto: Zxid(2) }, &tree);
+            quorum.is_outrunning_learner()
+        };
+        assert_eq!([1, 2, 3].map(after_round), [false, false, true]);
+
+        quorum.send(conn, PeerMsg::NewLeader { epoch: Epoch(1), config: String::new() }, || 0);
+        assert!(!quorum.is_outrunning_learner());
+        Input::Accepted { conn }
+    };
+    drop(theirs);
+    quorum.shared.serve(Channel::plain(ours), Sender::Learner, opened).await;
+}
+
 /// A transport without a port, and both ends of a connection.
 async fn connected() -> (Quorum<()>, TcpStream, TcpStream) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
