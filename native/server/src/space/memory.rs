@@ -12,6 +12,9 @@ const MARK: u64 = 80;
 /// Above this share, the data doesn't grow even if it was larger before.
 const LAST_MARK: u64 = 90;
 
+/// A follower that is so many bytes behind has long been dropped by its leader.
+const PLENTY: u64 = 256 << 20;
+
 /// Client connections may use the memory up to the last mark, and always this share.
 const LEAST_FOR_CLIENTS: u64 = 4;
 
@@ -42,6 +45,8 @@ pub(super) struct Outlook {
     pub is_short: bool,
     /// How many bytes may be written before this has to be checked again.
     pub headroom: u64,
+    /// How many bytes of new data fit at most. `None` if that is plenty, or not known yet.
+    pub growth: Option<u64>,
 }
 
 impl MemoryWatch {
@@ -60,7 +65,12 @@ impl MemoryWatch {
 
         let are_gaps_full = self.is_above_mark && data.is_some_and(|data| data >= self.largest_data);
         let is_at_last_mark = resident >= last_mark && (self.is_settled || self.is_above_mark);
-        Outlook { is_short: are_gaps_full || is_at_last_mark, headroom: last_mark.saturating_sub(resident) }
+        let headroom = last_mark.saturating_sub(resident);
+
+        // New znodes first fill the gaps that deleted ones have left.
+        let gaps = self.largest_data.saturating_sub(data.unwrap_or(0));
+        let growth = (self.is_settled && headroom < PLENTY).then_some(headroom + gaps);
+        Outlook { is_short: are_gaps_full || is_at_last_mark, headroom, growth }
     }
 
     /// Until this call, a high resident memory only counts if it grows.
@@ -107,6 +117,17 @@ mod tests {
         ] {
             assert_eq!(watch.outlook(resident, 1000, data).is_short, is_short, "{what}");
         }
+    }
+
+    #[test]
+    fn new_data_fits_into_the_gaps_and_up_to_the_last_mark() {
+        let mut watch = MemoryWatch::default();
+        assert_eq!(watch.outlook(700, 1000, Some(600)).growth, None, "the start may still hold memory");
+
+        watch.settle();
+        assert_eq!(watch.outlook(700, 1000, Some(600)).growth, Some(200));
+        assert_eq!(watch.outlook(700, 1000, Some(250)).growth, Some(550));
+        assert_eq!(watch.outlook(700, 1 << 30, Some(250)).growth, None);
     }
 
     #[test]

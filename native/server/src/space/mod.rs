@@ -16,7 +16,7 @@ mod warnings;
 
 pub use disk::SnapshotAdvice;
 pub use monitor::{Monitor, Watched, purge_if_short};
-pub use shortage::{Restriction, Shortage};
+pub use shortage::{Capacity, Restriction, Shortage};
 pub use volumes::{log_file_limit, log_reserve};
 
 use crate::metrics::report::Report;
@@ -47,8 +47,8 @@ pub struct Findings {
     pub advice: SnapshotAdvice,
     /// The snapshot that was the newest one for this advice.
     pub after_snapshot: Zxid,
-    /// The size of the data, as in a snapshot, at which the disk will be short. `None` if that is far away.
-    pub capacity: Option<u64>,
+    /// How much data this server can take. `None` if that is far away.
+    pub capacity: Option<Capacity>,
     /// The bytes of writes per second with which this server keeps up as a follower. `None` if its log has plenty of room.
     pub write_rate: Option<NonZeroU64>,
     /// The expected size of the next snapshot file.

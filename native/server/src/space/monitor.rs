@@ -4,7 +4,7 @@ use super::memory::{MemoryWatch, room_for_clients};
 use super::snapshot_sizes::SnapshotSizes;
 use super::volumes::{self, Measured, Needs, Volumes};
 use super::warnings::{self, Warnings};
-use super::{Findings, MAX_WAIT, MIN_ALLOWANCE, Restriction, SnapshotAdvice, Space};
+use super::{Capacity, Findings, MAX_WAIT, MIN_ALLOWANCE, Restriction, SnapshotAdvice, Space};
 use crate::clients::memory::Memory;
 use crate::config_file::StorageCfg;
 use crate::metrics::process::resident_bytes;
@@ -176,8 +176,7 @@ impl Worker {
         self.findings.is_memory_short = memory.is_short;
         self.findings.is_memory_high = resident > limit / 2;
         self.findings.advice = if is_serving { self.advice(&disks, plain_size, data) } else { SnapshotAdvice::WhenDue };
-        let capacity = disks.iter().find_map(|one| one.outlook.growth).map(|growth| plain_size + growth + OVERSHOOT);
-        self.findings.capacity = if is_serving { capacity } else { None };
+        self.findings.capacity = if is_serving { capacity(plain_size, &disks, memory.growth) } else { None };
 
         let on_disk = disks.iter().map(|one| one.outlook.headroom.unsigned_abs()).min().unwrap_or(u64::MAX);
         self.limit_clients(on_disk, resident, limit);
@@ -292,6 +291,14 @@ impl Worker {
             (self.watched.wake_owner)();
         }
     }
+}
+
+/// How much data fits on the disks and, with `in_memory` more bytes, into the memory.
+fn capacity(plain_size: u64, disks: &[Measured], in_memory: Option<u64>) -> Option<Capacity> {
+    let on_disk = disks.iter().find_map(|one| one.outlook.growth);
+    let with =
+        |(growth, resource): (Option<u64>, _)| Some(Capacity { bytes: plain_size + growth? + OVERSHOOT, resource });
+    [(on_disk, Resource::Disk), (in_memory, Resource::Memory)].into_iter().filter_map(with).min()
 }
 
 /// Lets the disk catch up while the owner thread waits. So close to a limit, few writes are in flight.

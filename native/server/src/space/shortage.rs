@@ -56,11 +56,7 @@ impl Shortage {
     /// As a number for other servers: the server, the resource and the restriction, with one byte for the last two.
     pub fn encode(shortage: Option<Shortage>) -> i64 {
         let Some(Shortage { restriction, resource, server }) = shortage else { return 0 };
-        let resource = match resource {
-            Resource::Disk => 1,
-            Resource::Memory => 2,
-        };
-        server.0 << 16 | resource << 8 | restriction as i64
+        server.0 << 16 | encode_resource(resource) << 8 | restriction as i64
     }
 
     /// The reverse of [`Shortage::encode`]. What this version doesn't know counts as no shortage.
@@ -72,18 +68,61 @@ impl Shortage {
             4 => Restriction::AllWrites,
             _ => return None,
         };
-        let resource = match code >> 8 & 0xff {
-            1 => Resource::Disk,
-            2 => Resource::Memory,
-            _ => return None,
-        };
+        let resource = decode_resource(code >> 8)?;
         Some(Shortage { restriction, resource, server: ServerId(code >> 16) })
+    }
+}
+
+/// How much data a server can take. Of two capacities, the smaller one is reached first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Capacity {
+    /// The size of the data, as in a snapshot.
+    pub bytes: u64,
+    /// What will be short then.
+    pub resource: Resource,
+}
+
+impl Capacity {
+    /// As a number for other servers: the bytes, and one byte for the resource.
+    pub fn encode(capacity: Option<Capacity>) -> i64 {
+        let Some(Capacity { bytes, resource }) = capacity else { return 0 };
+        i64::try_from(bytes.saturating_mul(1 << 8)).map_or(0, |bytes| bytes | encode_resource(resource))
+    }
+
+    /// The reverse of [`Capacity::encode`]. What this version doesn't know counts as no limit.
+    pub fn decode(code: i64) -> Option<Capacity> {
+        Some(Capacity { bytes: u64::try_from(code >> 8).ok()?, resource: decode_resource(code)? })
+    }
+}
+
+fn encode_resource(resource: Resource) -> i64 {
+    match resource {
+        Resource::Disk => 1,
+        Resource::Memory => 2,
+    }
+}
+
+/// Reads the lowest byte.
+fn decode_resource(code: i64) -> Option<Resource> {
+    match code & 0xff {
+        1 => Some(Resource::Disk),
+        2 => Some(Resource::Memory),
+        _ => None,
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_capacity_reaches_another_server_unchanged() {
+        let capacity = |bytes, resource| Some(Capacity { bytes, resource });
+        for sent in [None, capacity(0, Resource::Disk), capacity(1 << 50, Resource::Memory)] {
+            assert_eq!(Capacity::decode(Capacity::encode(sent)), sent);
+        }
+        assert_eq!(Capacity::decode(Capacity::encode(capacity(u64::MAX, Resource::Disk))), None);
+    }
 
     #[test]
     fn a_shortage_reaches_another_server_unchanged() {

@@ -1,7 +1,7 @@
 //! Servers tell each other about shortages. A follower reports its own, and the leader tells all learners the worst one.
 //!
 //! A follower that is behind would notice its shortage only after the others have committed too much. So it also reports
-//! how much data its disk can take, and the leader compares that with its own tree. And it reports how fast it can take
+//! how much data it can take, and the leader compares that with its own tree. And it reports how fast it can take
 //! writes; the leader tells all learners the lowest rate, and each server holds its clients to it.
 //!
 //! The packets have types that Apache's server doesn't use, and only Zebu servers get them. Each has a number in place of
@@ -10,11 +10,10 @@
 use super::Batch;
 use crate::context::OwnerRequest;
 use crate::peers::quorum::Quorum;
-use crate::space::{Restriction, Shortage};
+use crate::space::{Capacity, Restriction, Shortage};
 use crate::support::mailbox::OwnerMessage;
 use std::collections::BTreeMap;
 use std::num::NonZeroU64;
-use zebu_live::checkup::Resource;
 use zebu_protocol::id::{ConnId, ServerId, Zxid};
 use zebu_protocol::input::Input;
 use zebu_protocol::wire::peer::PeerMsg;
@@ -32,8 +31,7 @@ const SYNC_RATE: NonZeroU64 = NonZeroU64::new(16 << 20).unwrap();
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Report {
     pub shortage: Option<Shortage>,
-    /// The size of the data, as in a snapshot, at which its disk will be short.
-    pub capacity: Option<u64>,
+    pub capacity: Option<Capacity>,
     /// The bytes of writes per second that it can take.
     pub write_rate: Option<NonZeroU64>,
 }
@@ -56,7 +54,7 @@ impl Reports {
             let mut report = self.received.get(conn).copied().unwrap_or_default();
             match *kind {
                 SHORTAGE => report.shortage = Shortage::decode(zxid.0),
-                CAPACITY => report.capacity = u64::try_from(zxid.0).ok(),
+                CAPACITY => report.capacity = Capacity::decode(zxid.0),
                 WRITE_RATE => report.write_rate = u64::try_from(zxid.0).ok().and_then(NonZeroU64::new),
                 _ => return true,
             }
@@ -114,17 +112,16 @@ impl Reports {
 impl Report {
     /// What `server` is short of, or will be when it has all the data.
     fn shortage_with(&self, data: impl Fn() -> u64, server: ServerId) -> Option<Shortage> {
-        let is_outgrown = self.capacity.is_some_and(|capacity| data() > capacity);
-        let coming = Shortage { restriction: Restriction::Growth, resource: Resource::Disk, server };
-        self.shortage.or(is_outgrown.then_some(coming))
+        let outgrown = self.capacity.filter(|capacity| data() > capacity.bytes);
+        let coming = |Capacity { resource, .. }| Shortage { restriction: Restriction::Growth, resource, server };
+        self.shortage.or(outgrown.map(coming))
     }
 
     /// The type and the number of each packet.
     fn packets(&self) -> [(i32, i64); 3] {
-        let number = |bytes: Option<u64>| bytes.and_then(|bytes| i64::try_from(bytes).ok()).unwrap_or(-1);
         [
-            (CAPACITY, number(self.capacity)),
-            (WRITE_RATE, number(self.write_rate.map(NonZeroU64::get))),
+            (CAPACITY, Capacity::encode(self.capacity)),
+            (WRITE_RATE, self.write_rate.and_then(|rate| i64::try_from(rate.get()).ok()).unwrap_or(0)),
             (SHORTAGE, Shortage::encode(self.shortage)),
         ]
     }
