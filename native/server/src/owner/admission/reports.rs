@@ -71,12 +71,13 @@ impl Reports {
         peer: &Peer,
         quorum: Option<&Quorum<OwnerRequest>>,
     ) -> Report {
-        let sync_rate = quorum.is_some_and(Quorum::is_outrunning_learner).then_some(SYNC_RATE);
-        let is_quiet =
-            own == Report::default() && sync_rate.is_none() && self.received.is_empty() && self.sent.is_empty();
-        let Some(quorum) = quorum.filter(|_| !is_quiet) else {
-            return Report { shortage: own.shortage, ..Report::default() };
-        };
+        let alone = Report { shortage: own.shortage, ..Report::default() };
+        let Some(quorum) = quorum else { return alone };
+
+        let sync_rate = quorum.is_outrunning_learner().then_some(SYNC_RATE);
+        if own == Report::default() && sync_rate.is_none() && self.received.is_empty() && self.sent.is_empty() {
+            return alone;
+        }
 
         let open = connections(peer);
         self.received.retain(|conn, _| open.contains_key(conn));
