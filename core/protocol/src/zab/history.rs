@@ -205,11 +205,16 @@ impl History {
 
     /// Large transactions are not worth their memory if a learner can catch up without them, and nobody waits for that.
     fn affordable(&self, keep: usize) -> usize {
-        if self.streams_snapshots && self.size > HELD_BYTES { keep.min(1) } else { keep }
+        if self.streams_snapshots && self.is_large() { keep.min(1) } else { keep }
+    }
+
+    /// Whether the entries take more memory than they should for long.
+    pub(crate) fn is_large(&self) -> bool {
+        self.size > HELD_BYTES
     }
 
     fn is_held(&self, zxid: Zxid) -> bool {
-        self.size <= HELD_BYTES && self.held_after.is_some_and(|after| zxid > after)
+        !self.is_large() && self.held_after.is_some_and(|after| zxid > after)
     }
 
     /// Keeps the transactions after `after` in memory, within limits, for a learner that is being sent everything up to

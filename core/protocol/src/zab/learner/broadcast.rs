@@ -18,7 +18,7 @@ impl Learner {
         msg: PeerMsg,
         cx: &mut StepContext<'_>,
     ) -> Result<(), Refusal> {
-        debug_assert_eq!(self.established(), Some(epoch), "nothing is applied before UPTODATE");
+        debug_assert_eq!(self.established(), Some(epoch), "the broadcast begins with UPTODATE");
 
         match msg {
             PeerMsg::Proposal { zxid, txn } => self.on_proposal(state, epoch, zxid, txn, cx),

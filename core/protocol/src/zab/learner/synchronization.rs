@@ -92,7 +92,7 @@ impl Learner {
         Ok(())
     }
 
-    /// Logs the transactions that arrive before UPTODATE, but applies none.
+    /// Logs the transactions that arrive before UPTODATE. They are applied later, unless they are many.
     ///
     /// The leader may not be established yet. If it fails, the next one may remove them.
     pub(super) fn on_history_packet(
@@ -119,6 +119,22 @@ impl Learner {
                 advance_commit_point(state, commit_point, zxid)
             }
             msg => Err(self.step.unexpected(&msg)),
+        }?;
+
+        self.apply_long_history(state, cx);
+        Ok(())
+    }
+
+    /// Applies what has arrived if it takes much memory. Clients may go on writing for as long as a sync lasts.
+    ///
+    /// A leader commits in its own epoch only when it is established. So such a COMMIT proves as much as UPTODATE.
+    fn apply_long_history(&self, state: &mut PeerState, cx: &mut StepContext<'_>) {
+        if let LearnerPhase::Receiving { epoch, commit_point, .. } = self.step
+            && commit_point.epoch() == epoch
+            && commit_point > state.history.committed()
+            && state.history.is_large()
+        {
+            state.commit_upto(commit_point, cx);
         }
     }
 
@@ -221,7 +237,7 @@ impl Learner {
     }
 }
 
-/// Records that the leader has committed `zxid`. It is applied when UPTODATE arrives.
+/// Records that the leader has committed `zxid`. It is applied at the latest when UPTODATE arrives.
 fn advance_commit_point(state: &PeerState, commit_point: &mut Zxid, zxid: Zxid) -> Result<(), Refusal> {
     if zxid <= *commit_point {
         return Ok(());

@@ -355,6 +355,28 @@ fn proposals_committed_during_the_sync_are_acknowledged() {
 }
 
 #[test]
+fn a_long_history_is_applied_during_the_sync_only_if_the_leader_is_established() {
+    let mut one = TestPeer::start(1, Zxid::ZERO, &[]);
+    one.peer.state.history.streams_snapshots = true;
+    one.follow(1, 2);
+    one.packet(1, PeerMsg::Diff { target: Zxid::ZERO });
+
+    let txn = Bytes::from(alloc::vec![0; 1 << 20]);
+    let mut receive = |epoch| {
+        for zxid in (1..=40).map(|counter| z(epoch, counter)) {
+            one.packet(1, PeerMsg::Proposal { zxid, txn: txn.clone() });
+            one.packet(1, PeerMsg::Commit { zxid });
+        }
+        (one.state_machine.0.len(), one.peer.state.history.entries().len())
+    };
+    assert_eq!(receive(1), (0, 40), "the next leader may remove these");
+    assert_eq!(receive(2), (80, 15));
+
+    let said = one.packet(1, PeerMsg::NewLeader { epoch: Epoch(2), config: String::new() });
+    assert_eq!(sent(&said), [PeerMsg::Ack { zxid: z(2, 0) }]);
+}
+
+#[test]
 fn pings_are_answered_only_after_newleader() {
     let mut one = TestPeer::start(1, Zxid::ZERO, &[]);
     one.follow(1, 2);

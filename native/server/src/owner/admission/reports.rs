@@ -24,7 +24,7 @@ const SHORTAGE: i32 = 0x5a42_5301;
 const CAPACITY: i32 = 0x5a42_5302;
 const WRITE_RATE: i32 = 0x5a42_5303;
 
-/// The write rate while clients would otherwise outrun a learner's sync. The learner keeps all of that sync in memory.
+/// The write rate while clients would otherwise outrun a learner's sync.
 const SYNC_RATE: NonZeroU64 = NonZeroU64::new(16 << 20).unwrap();
 
 /// What a server says about its space.

@@ -22,8 +22,7 @@ const PIECE: usize = 256 << 10;
 /// How many pieces may wait to be sent.
 pub const PIECES: usize = 4;
 
-/// A learner keeps a DIFF in memory until it is synced. So many bytes of it don't count for `snapshotSizeFactor`, if they
-/// are in the file in which the learner's log ends.
+/// So many bytes of a DIFF don't count for `snapshotSizeFactor`, if they are in the file in which the learner's log ends.
 const FREE_BYTES: u64 = 16 << 20;
 
 /// The files of the history.
