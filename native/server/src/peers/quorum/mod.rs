@@ -63,9 +63,6 @@ const QUEUE_BYTES: usize = 64 << 20;
 /// The same limit as a part of a small memory. A stalled peer must not take the room that is left above a full tree.
 const QUEUE_PARTS_OF_MEMORY: usize = 16;
 
-/// A sync usually needs the snapshot or the log, and once more what was written meanwhile.
-const USUAL_HISTORY_ROUNDS: u32 = 2;
-
 /// The size up to which messages are combined into one write.
 const WRITE_BYTES: usize = 256 << 10;
 
@@ -168,8 +165,8 @@ struct Queue {
     messages: UnboundedSender<Outgoing>,
     backlog: Arc<Backlog>,
     limit: Limit,
-    /// How many parts of the history were sent from the disk. Each has what was written during the one before.
-    history_rounds: u32,
+    /// Whether the learner needs history from the disk or a snapshot, and is not up to date yet.
+    is_catching_up: bool,
     /// Signals that the core has closed the connection.
     dropped: Arc<Notify>,
     /// Whether the socket stays open after the last message, until the peer has closed its side.
@@ -314,6 +311,8 @@ impl<Q: Send + 'static> Quorum<Q> {
             self.shared.mailbox.push(Input::Closed { conn });
             return;
         }
+
+        queue.is_catching_up &= !matches!(msg, PeerMsg::UpToDate);
         if waiting == 0 && queue.turn.len() + weight(&msg) <= WRITE_BYTES {
             msg.encode(&mut queue.turn);
             queue.packets_in_turn += 1;
@@ -335,7 +334,7 @@ impl<Q: Send + 'static> Quorum<Q> {
         let mut open = self.shared.open.lock();
         let Some(queue) = open.get_mut(&conn) else { return };
         queue.limit = Limit::History;
-        queue.history_rounds = queue.history_rounds.saturating_add(1);
+        queue.is_catching_up = true;
         queue.hand_over_turn();
         let (pieces, taken) = channel(history::PIECES);
         let (files, mailbox) = (self.files.clone(), self.shared.mailbox.clone());
@@ -351,11 +350,9 @@ impl<Q: Send + 'static> Quorum<Q> {
         }
     }
 
-    /// Whether clients write so fast that the sync of a learner doesn't end.
-    pub fn is_outrunning_learner(&self) -> bool {
-        let is_outrun =
-            |queue: &Queue| matches!(queue.limit, Limit::History) && queue.history_rounds > USUAL_HISTORY_ROUNDS;
-        self.shared.open.lock().values().any(is_outrun)
+    /// Whether a learner is in a long sync.
+    pub fn has_learner_catching_up(&self) -> bool {
+        self.shared.open.lock().values().any(|queue| queue.is_catching_up)
     }
 
     /// The peer's address and what waits for it, if the connection is open.
@@ -498,7 +495,7 @@ impl<Q: Send + 'static> Shared<Q> {
             packets_in_turn: 0,
             remote,
             limit,
-            history_rounds: 0,
+            is_catching_up: false,
             dropped: dropped.clone(),
             awaits_peer: awaits_peer.clone(),
         };
