@@ -201,6 +201,13 @@ impl PeerState {
         own.last <= zxid && zxid.counter() < RESTORED_COUNTER && theirs.lineage.continues(&own)
     }
 
+    /// Whether the history is what an interrupted sync with the leader of `epoch` has left, and that leader's state at
+    /// `zxid` continues it. This needs no lineage, so it also holds for a new disk, and for a leader that runs Apache's server.
+    pub(super) fn repeats_sync(&self, epoch: Epoch, zxid: Zxid) -> bool {
+        let last = self.history.last();
+        self.current < epoch && last.epoch() == epoch && last <= zxid && zxid.counter() < RESTORED_COUNTER
+    }
+
     /// `leader` is about to change this history by a TRUNC or a SNAP with this zxid.
     pub(super) fn record_shared_history(&mut self, leader: ServerId, zxid: Zxid) {
         let theirs = self.peers.get(&leader).filter(|info| info.relation == Relation::Shared);
@@ -210,15 +217,20 @@ impl PeerState {
     }
 
     /// The state of `leader` has replaced the data. The old facts hold only if both had the same history.
+    ///
+    /// The leader's facts hold from now on. If the sync is interrupted, they show that the next state contains this one.
     pub(super) fn record_snapshot(&mut self, leader: ServerId) {
         let info = self.peers.get(&leader);
         let is_shared = info.is_some_and(|info| info.relation == Relation::Shared);
         let (theirs, last) = (info.map(|info| info.lineage.clone()).unwrap_or_default(), self.history.last());
 
+        if !is_shared {
+            self.change_lineage(Lineage::forget_history);
+        }
+        if self.edition.records_identity() {
+            self.learn_lineage_of(leader);
+        }
         self.change_lineage(|lineage| {
-            if !is_shared {
-                lineage.forget_history();
-            }
             lineage.learn_restore_from(&theirs);
             lineage.truncate(last);
         });

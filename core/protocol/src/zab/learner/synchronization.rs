@@ -214,7 +214,8 @@ impl Learner {
         self.keep_commits(state, zxid)?;
         cx.state_machine.install(zxid, &body).map_err(|why| Refusal::Violation(Violation::Malformed(why)))?;
 
-        state.contained_in = Some(zxid).filter(|zxid| state.is_only_behind(self.leader, *zxid));
+        let is_contained = state.is_only_behind(self.leader, zxid) || state.repeats_sync(self.epoch(state), zxid);
+        state.contained_in = is_contained.then_some(zxid);
         state.record_shared_history(self.leader, zxid);
         state.history.reset(zxid);
         state.record_snapshot(self.leader);

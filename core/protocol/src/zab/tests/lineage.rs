@@ -1,7 +1,7 @@
 //! Peers with other data or other member lists, in orders of events that are rare among real servers.
 
 use super::*;
-use crate::lineage::{Conflict, Relation};
+use crate::lineage::{Conflict, RESTORED_COUNTER, Relation};
 use ServerState::{Following, Leading, Looking};
 
 const OWN: &str = "log=100000002,100000002 current=1 epoch=1,a,0,0";
@@ -391,4 +391,42 @@ fn a_server_begins_no_round_when_apaches_servers_leave_it_for_its_own_candidate(
         one.hear(voter, note(Looking, 5, (1, z(1, 2)), 1));
     }
     assert_eq!((one.peer.round, one.peer.vote().leader), (1, ServerId(5)));
+}
+
+impl TestPeer {
+    /// Gets the state at `zxid` from server 3, which leads in `epoch`, and then loses the connection. Returns whether the
+    /// data before it is known to be contained in that state.
+    fn begin_sync(&mut self, conn: u64, lineage: &str, epoch: i64, zxid: Zxid) -> bool {
+        self.hear(2, told(Following, 3, lineage, 3));
+        self.hear(3, told(Leading, 3, lineage, 3));
+        self.meet(conn, epoch);
+        self.packet(conn, PeerMsg::Snap { zxid, body: Bytes::new() });
+        assert_eq!(self.peer.state.history.last(), zxid);
+
+        self.step(Input::Closed { conn: ConnId(conn) });
+        self.peer.is_contained_in_state(zxid)
+    }
+}
+
+const SECOND_LEADER: &str = "log=200000009,200000009 current=2 epoch=1,a,0,0 epoch=2,b,100000002,0";
+
+#[test]
+fn a_repeated_sync_contains_the_interrupted_one() {
+    let without_epochs = "log=200000009,200000009 current=2";
+    for (log, leader) in [(&[z(1, 1), z(1, 2)][..], without_epochs), (&[], SECOND_LEADER)] {
+        let mut one = start(1, 3, log);
+        one.begin_sync(1, leader, 2, z(2, 5));
+
+        assert!(one.begin_sync(2, leader, 2, z(2, 9)), "after {log:?}");
+        assert!(!one.begin_sync(3, leader, 2, z(2, RESTORED_COUNTER)), "a restore replaces the data");
+    }
+}
+
+#[test]
+fn the_state_of_the_next_leader_contains_an_interrupted_sync() {
+    let mut one = with_data(1, 3);
+    assert!(one.begin_sync(1, SECOND_LEADER, 2, z(2, 5)));
+
+    let third = "log=300000001,300000001 current=3 epoch=1,a,0,0 epoch=2,b,100000002,0 epoch=3,c,200000009,0";
+    assert!(one.begin_sync(2, third, 3, z(3, 1)));
 }
