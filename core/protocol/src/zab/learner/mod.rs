@@ -159,6 +159,11 @@ impl Learner {
         matches!(self.step, LearnerPhase::AwaitSync { .. })
     }
 
+    /// Whether the leader has begun to send its history, and has not finished.
+    pub(super) fn is_receiving(&self) -> bool {
+        matches!(self.step, LearnerPhase::Receiving { .. })
+    }
+
     /// Whether it waits between two attempts to connect.
     pub(super) fn is_pausing(&self) -> bool {
         matches!(self.step, LearnerPhase::Pausing { .. })

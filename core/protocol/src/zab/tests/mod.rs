@@ -377,6 +377,19 @@ fn a_long_history_is_applied_during_the_sync_only_if_the_leader_is_established()
 }
 
 #[test]
+fn the_disk_is_not_blamed_while_the_history_arrives() {
+    let mut one = TestPeer::start(1, Zxid::ZERO, &[]);
+    one.follow(1, 2);
+    one.packet(1, PeerMsg::Diff { target: Zxid::ZERO });
+    one.syncs = false;
+    one.packet(1, PeerMsg::Proposal { zxid: z(2, 1), txn: Bytes::new() });
+    assert_eq!(one.peer.why_no_leader(one.now), None);
+
+    one.packet(1, PeerMsg::NewLeader { epoch: Epoch(2), config: String::new() });
+    assert_eq!(one.peer.why_no_leader(one.now), Some(NoLeader::OwnDisk));
+}
+
+#[test]
 fn pings_are_answered_only_after_newleader() {
     let mut one = TestPeer::start(1, Zxid::ZERO, &[]);
     one.follow(1, 2);
