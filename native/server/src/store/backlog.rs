@@ -133,7 +133,13 @@ impl DiskBacklog {
     pub async fn watch(self: Arc<Self>) {
         let mut was_hung = false;
         loop {
+            // After a pause of the whole process, the storage thread needs a moment to report its last sync.
+            let before = Instant::now();
             tokio::time::sleep(CHECK_INTERVAL).await;
+            if before.elapsed() > 2 * CHECK_INTERVAL {
+                tokio::time::sleep(CHECK_INTERVAL).await;
+            }
+
             let hangs = self.check(Instant::now());
             match (std::mem::replace(&mut was_hung, hangs), hangs) {
                 (false, true) => warn!(
