@@ -150,6 +150,7 @@ class Scarcity(EnsembleTest):
 
         wait_for("the memory is returned", lambda: server.resident_kib() < limit_kib * 0.6)
         filler.await_room()
+        self.assertEqual(self.ensemble.log_lines("ERROR"), [])
 
     def test_a_start_does_not_copy_the_znodes_that_the_log_deletes(self):
         ensemble = self.begin([None], forceSync="no")

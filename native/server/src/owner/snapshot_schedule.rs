@@ -12,10 +12,11 @@ use crate::support::files::FileError;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, TryRecvError, channel};
 use std::time::{Duration, Instant};
-use tracing::{error, warn};
+use tracing::{error, info, warn};
 use zebu_protocol::id::ClientConnId;
 use zebu_protocol::input::{Input, Submission};
 use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::tree::SnapshotStreamError;
 
 /// The pause after the first failure. It doubles with each further one.
 const FIRST_PAUSE: Duration = Duration::from_secs(5);
@@ -132,11 +133,7 @@ impl SnapshotSchedule {
         let pause = self.failed.map_or(first, |(_, pause)| (2 * pause).clamp(first, longest));
         match &result {
             Ok(written) => context.last_snapshot.written(written.zxid),
-            Err(SnapshotFailure::File(failure)) => error!(
-                "snapshot failed: {failure}. Retrying in {:?}. Until a snapshot succeeds, the log keeps growing and a \
-                 restart takes longer",
-                pause
-            ),
+            Err(SnapshotFailure::File(failure)) => self.log_failure(failure, pause),
             Err(SnapshotFailure::Cancelled | SnapshotFailure::NoLeader | SnapshotFailure::NoRoom) => {}
         }
 
@@ -144,6 +141,19 @@ impl SnapshotSchedule {
         self.is_due |= result.is_err();
         self.failed = result.is_err().then(|| (Instant::now(), pause));
         self.running.take().into_iter().for_each(|running| answer(running.requests, &result));
+    }
+
+    fn log_failure(&self, failure: &FileError, pause: Duration) {
+        // Deleting many znodes is the remedy for a shortage of memory, and the next snapshot is smaller.
+        if self.failed.is_none() && matches!(failure.cause(), Some(SnapshotStreamError::OverLimit(_))) {
+            info!("too many znodes were changed or deleted during a snapshot; beginning another one in {pause:?}");
+            return;
+        }
+
+        error!(
+            "snapshot failed: {failure}. Retrying in {pause:?}. Until a snapshot succeeds, the log keeps growing and a \
+             restart takes longer"
+        );
     }
 }
 

@@ -39,6 +39,11 @@ impl FileError {
     pub fn is_full(&self) -> bool {
         matches!(self.error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
     }
+
+    /// The cause, if it is of this type and doesn't come from the system.
+    pub fn cause<E: std::error::Error + 'static>(&self) -> Option<&E> {
+        self.error.get_ref()?.downcast_ref()
+    }
 }
 
 /// How much is read from a disk at once. Writes to the log may have to wait until such a read is done.
