@@ -116,6 +116,24 @@ class Scarcity(EnsembleTest):
         ensemble[1].process.send_signal(signal.SIGCONT)
         self.fill_and_recover(filler, rounds=1)
 
+    def test_writes_in_flight_count_against_the_room_of_a_follower(self):
+        ensemble = self.begin([32, None, None], syncLimit=100, **AUTOPURGE)
+        leader, followers, value = ensemble.leader(), ensemble.followers(), os.urandom(200_000)
+        client = ensemble.client(leader)
+        synced(ensemble.client(ensemble[1]))
+
+        for follower in followers:
+            follower.pause()
+        requests = [client.create_async(f"/{number}", value) for number in range(150)]
+        wait_for("the leader refuses before it has committed any", lambda: is_refusing(leader))
+        for follower in followers:
+            follower.process.send_signal(signal.SIGCONT)
+
+        self.assertTrue(all(request.wait(PATIENCE) for request in requests))
+        created = sum(request.successful() for request in requests)
+        self.assertIn(created, range(40, 80))
+        self.assertEqual(synced(ensemble.client(ensemble[1])).exists("/").numChildren, created + 1)
+
     def test_a_fast_writer_does_not_leave_a_small_follower_behind(self):
         ensemble = self.begin([100, None, None], forceSync="no", **AUTOPURGE)
         client, value = ensemble.client(ensemble[2]), os.urandom(500_000)

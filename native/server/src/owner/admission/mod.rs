@@ -5,6 +5,7 @@
 
 mod apache_leader;
 mod growth;
+mod in_flight;
 mod reports;
 
 use super::Outputs;
@@ -14,6 +15,7 @@ use crate::store::shared_tree::SharedTree;
 use crate::support::mailbox::{BATCH_BYTES, OwnerMessage, packet_weight};
 use crate::support::memory_limit::collect_freed_blocks;
 use apache_leader::ApacheLeader;
+use in_flight::GrowthInFlight;
 use reports::{Report, Reports};
 use std::num::NonZeroU64;
 use std::time::{Duration, Instant};
@@ -48,6 +50,8 @@ pub struct Admission {
     collected_at: Option<Instant>,
     serving: Option<Serving>,
     reports: Reports,
+    /// Counted only while a follower has reported a capacity.
+    growth: GrowthInFlight,
     apache_leader: ApacheLeader,
 }
 
@@ -66,8 +70,13 @@ impl Admission {
         let own = self.findings.shortage().map(|(restriction, _)| restriction);
         self.apache_leader.apply(batch, own, server, outputs);
         if let Some(Shortage { restriction, .. }) = self.in_force {
-            let refused = batch.iter_mut().map(|message| u64::from(refuse(message, restriction, &context.tree)));
-            context.space.count_refused(refused.sum());
+            for message in batch.iter_mut().filter(|message| is_forbidden(message, restriction, &context.tree)) {
+                refuse(message);
+                context.space.count_refused(1);
+            }
+        } else if self.reports.has_capacity() {
+            let growing = batch.iter().filter(|message| is_forbidden(message, Restriction::Growth, &context.tree));
+            self.growth.add(growing.map(weight).sum::<usize>() as u64);
         }
 
         self.taken = batch.iter().map(weight).sum();
@@ -83,6 +92,8 @@ impl Admission {
             space.await_measurement();
         }
 
+        let history = &server.peer().state().history;
+        self.growth.end_batch(history.last(), history.committed());
         self.findings = space.take(std::mem::take(&mut self.taken) as u64);
         self.update(server.peer(), outputs);
 
@@ -99,7 +110,7 @@ impl Admission {
             self.findings.shortage().map(|(restriction, resource)| Shortage { restriction, resource, server });
         let own = Report { shortage, capacity: self.findings.capacity, write_rate: self.write_rate() };
 
-        let data = || outputs.context.tree.read(|state| state.tree.snapshot_size());
+        let data = || outputs.context.tree.read(|state| state.tree.snapshot_size()) + self.growth.bytes();
         let Report { shortage: in_force, write_rate, .. } =
             self.reports.exchange(own, data, peer, outputs.quorum.as_ref());
         outputs.context.disk.write_rate.set(write_rate);
@@ -117,27 +128,30 @@ impl Admission {
     }
 }
 
-/// Replaces a write that `restriction` forbids by one that fails. Returns whether it has.
-fn refuse(message: &mut OwnerMessage<OwnerRequest>, restriction: Restriction, tree: &SharedTree) -> bool {
-    let OwnerMessage::Input(input) = message else { return false };
-    let is_forbidden = |op, body| tree.read(|state| growth::forbids_request(restriction, &state.tree, op, body));
+/// Whether a message is a write that `restriction` forbids.
+fn is_forbidden(message: &OwnerMessage<OwnerRequest>, restriction: Restriction, tree: &SharedTree) -> bool {
+    let write = match message {
+        OwnerMessage::Input(Input::Submit { request: Submission::Write { op, body, .. }, .. }) => Some((*op, body)),
+        OwnerMessage::Input(Input::Packet { msg: PeerMsg::Request(request), .. }) => {
+            OpCode::from_code(request.op).map(|op| (op, &request.body))
+        }
+        OwnerMessage::Input(_) | OwnerMessage::Request(_) => None,
+    };
+    write.is_some_and(|(op, body)| tree.read(|state| growth::forbids_request(restriction, &state.tree, op, body)))
+}
 
-    match input {
-        Input::Submit { request, .. } => match &*request {
-            Submission::Write { session, xid, op, body, .. } if is_forbidden(*op, body) => {
-                *request = Submission::refused(*session, *xid);
-                true
+/// Replaces a write by one that fails.
+fn refuse(message: &mut OwnerMessage<OwnerRequest>) {
+    match message {
+        OwnerMessage::Input(Input::Submit { request, .. }) => {
+            if let Submission::Write { session, xid, .. } = *request {
+                *request = Submission::refused(session, xid);
             }
-            _ => false,
-        },
-        Input::Packet { msg: PeerMsg::Request(request), .. } => match OpCode::from_code(request.op) {
-            Some(op) if is_forbidden(op, &request.body) => {
-                *request = Forwarded::refused(request.session, request.cxid);
-                true
-            }
-            Some(_) | None => false,
-        },
-        _ => false,
+        }
+        OwnerMessage::Input(Input::Packet { msg: PeerMsg::Request(request), .. }) => {
+            *request = Forwarded::refused(request.session, request.cxid);
+        }
+        OwnerMessage::Input(_) | OwnerMessage::Request(_) => {}
     }
 }
 

@@ -64,7 +64,13 @@ impl Reports {
         });
     }
 
-    /// Sends what has changed. Returns the limits that hold for this server's clients. `data` returns the size of its tree.
+    /// Whether a follower has said how much data it can take.
+    pub fn has_capacity(&self) -> bool {
+        self.received.values().any(|report| report.capacity.is_some())
+    }
+
+    /// Sends what has changed. Returns the limits that hold for this server's clients. `data` returns the size that its
+    /// tree will have after the writes in flight.
     pub fn exchange(
         &mut self,
         own: Report,
