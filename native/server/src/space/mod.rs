@@ -80,6 +80,8 @@ struct State {
     is_stopped: bool,
     /// The shortage, here or on a voter, because of which this server refuses writes.
     in_force: Option<Shortage>,
+    /// Learners may still need the log after this transaction.
+    kept_log: Option<Zxid>,
     refused_writes: u64,
     early_snapshots: u64,
 }
@@ -132,6 +134,13 @@ impl Space {
     /// See [`Space::in_force`].
     pub fn set_in_force(&self, shortage: Option<Shortage>) {
         self.state.lock().in_force = shortage;
+    }
+
+    /// Keeps the log after a transaction from purges, until the next call or until the disk is short.
+    pub fn keep_log_after(&self, zxid: Option<Zxid>) {
+        let mut state = self.state.lock();
+        (state.kept_log, state.is_measurement_wanted) = (zxid, true);
+        self.changed.notify_all();
     }
 
     /// Counts writes that were refused.

@@ -89,6 +89,7 @@ impl Monitor {
             first_served: None,
             warnings: Warnings::default(),
             findings: Findings::default(),
+            kept_log: None,
         };
         thread::Builder::new().name("zebu-space".into()).spawn(move || worker.run())?;
         Ok(Monitor { space })
@@ -110,7 +111,7 @@ pub fn purge_if_short(dirs: &Dirs, cfg: &StorageCfg) -> Result<(), FileError> {
     let size = newest.metadata().map_err(FileError::new("can't open", &newest))?.len();
     let is_wanted =
         volumes.measure(Needs { snapshot: size.max(1), ..Needs::default() })?.iter().any(|one| one.outlook.wants_purge);
-    if is_wanted { purge(&dirs.snapshots, &dirs.logs, volumes.retain) } else { Ok(()) }
+    if is_wanted { purge(&dirs.snapshots, &dirs.logs, volumes.retain, None) } else { Ok(()) }
 }
 
 fn volumes_of(dirs: &Dirs, cfg: &StorageCfg) -> Volumes {
@@ -127,6 +128,8 @@ struct Worker {
     first_served: Option<Instant>,
     warnings: Warnings,
     findings: Findings,
+    /// The log after this transaction is not purged.
+    kept_log: Option<Zxid>,
 }
 
 impl Worker {
@@ -134,9 +137,9 @@ impl Worker {
         let space = self.watched.space.clone();
         loop {
             let wants_purge = self.measure();
-            if self.purges.is_due(wants_purge, self.findings.after_snapshot) {
+            if self.purges.is_due(wants_purge, (self.findings.after_snapshot, self.kept_log)) {
                 let Volumes { snapshot_dir, log_dir, retain, .. } = &self.volumes;
-                if let Err(error) = purge(snapshot_dir, log_dir, *retain) {
+                if let Err(error) = purge(snapshot_dir, log_dir, *retain, self.kept_log) {
                     warn!("autopurge failed: {error}; trying again later");
                 }
                 self.measure();
@@ -212,11 +215,20 @@ impl Worker {
         self.findings.snapshot_bytes =
             self.sizes.next(newest.map(|(_, compression, path)| (path, compression)), plain_size);
 
-        self.volumes.measure(Needs {
+        self.kept_log = self.watched.space.state.lock().kept_log;
+        let needs = Needs {
             snapshot: self.findings.snapshot_bytes,
             unsynced: self.watched.backlog.bytes() as u64,
             deletes: plain_size.min(znodes * LONG_DELETE),
-        })
+            kept_log: self.kept_log,
+        };
+        let disks = self.volumes.measure(needs)?;
+
+        // It is better that a learner begins its sync again than that clients are refused.
+        if self.kept_log.take_if(|_| disks.iter().any(|one| one.outlook.restriction.is_some())).is_some() {
+            return self.volumes.measure(Needs { kept_log: None, ..needs });
+        }
+        Ok(disks)
     }
 
     fn disk_restriction(&self, disks: &[Measured]) -> Option<Restriction> {
@@ -314,17 +326,17 @@ struct Purges {
     /// `None` for never.
     interval: Option<Duration>,
     due: Instant,
-    /// The newest snapshot at the last purge for space. Only a newer one makes more files old.
-    for_space_at: Option<Zxid>,
+    /// The newest snapshot and the kept log at the last purge for space. Only a change of these makes more files old.
+    for_space_at: Option<(Zxid, Option<Zxid>)>,
 }
 
 impl Purges {
-    fn is_due(&mut self, is_wanted: bool, newest_snapshot: Zxid) -> bool {
+    fn is_due(&mut self, is_wanted: bool, needed: (Zxid, Option<Zxid>)) -> bool {
         let Some(interval) = self.interval else { return false };
         if self.due <= Instant::now() {
             self.due = Instant::now() + interval;
             return true;
         }
-        is_wanted && self.for_space_at.replace(newest_snapshot) != Some(newest_snapshot)
+        is_wanted && self.for_space_at.replace(needed) != Some(needed)
     }
 }

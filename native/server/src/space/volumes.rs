@@ -5,6 +5,7 @@ use crate::platform::file::{free_space, id_at, space_freed_by_removal, total_spa
 use crate::support::files::{self, FileError};
 use std::path::{Path, PathBuf};
 use zebu_protocol::disk::names::{self, DataFile};
+use zebu_protocol::id::Zxid;
 
 /// The limits of the log's reserve.
 const MIN_RESERVE: u64 = 2 << 20;
@@ -53,6 +54,8 @@ pub(super) struct Needs {
     pub unsynced: u64,
     /// The log of deleting all znodes.
     pub deletes: u64,
+    /// The log after this transaction can't be purged yet.
+    pub kept_log: Option<Zxid>,
 }
 
 /// One disk at one moment.
@@ -72,7 +75,7 @@ impl Volumes {
         } else {
             vec![
                 (&self.snapshot_dir, Needs { snapshot: needs.snapshot, ..Needs::default() }, false),
-                (&self.log_dir, Needs { unsynced: needs.unsynced, ..Needs::default() }, true),
+                (&self.log_dir, Needs { snapshot: 0, deletes: 0, ..needs }, true),
             ]
         };
 
@@ -97,6 +100,7 @@ impl Volumes {
             has_logs,
             deletes: signed(needs.deletes),
             retain: self.retain,
+            kept_log: needs.kept_log,
             ..Disk::default()
         };
 

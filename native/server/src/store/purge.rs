@@ -7,6 +7,7 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use tracing::{debug, info};
+use zebu_protocol::id::Zxid;
 
 /// How many bytes of a large file are freed between two syncs.
 const FREED_AT_ONCE: u64 = 16 << 20;
@@ -42,9 +43,15 @@ pub fn plan(snapshot_dir: &Path, log_dir: &Path, retain: usize) -> Result<Vec<Pa
     Ok(Vec::new())
 }
 
-/// Removes the files of the [`plan`].
-pub fn purge(snapshot_dir: &Path, log_dir: &Path, retain: usize) -> Result<(), FileError> {
-    let old = plan(snapshot_dir, log_dir, retain)?;
+/// Removes the files of the [`plan`], except the log after `kept_log`.
+pub fn purge(snapshot_dir: &Path, log_dir: &Path, retain: usize, kept_log: Option<Zxid>) -> Result<(), FileError> {
+    let mut old = plan(snapshot_dir, log_dir, retain)?;
+    if let Some(after) = kept_log {
+        let logs = files::logs(log_dir)?;
+        let needed = &logs[logs.partition_point(|(first, _)| *first <= after).saturating_sub(1)..];
+        old.retain(|path| needed.iter().all(|(_, log)| log != path));
+    }
+
     old.iter().try_for_each(|path| remove(path))?;
     if !old.is_empty() {
         info!("autopurge kept the newest {retain} snapshots and their logs (old files removed: {})", old.len());

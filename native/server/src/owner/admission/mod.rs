@@ -10,6 +10,7 @@ mod reports;
 
 use super::Outputs;
 use crate::context::OwnerRequest;
+use crate::peers::quorum::Quorum;
 use crate::space::{Findings, Restriction, Shortage, SnapshotAdvice};
 use crate::store::shared_tree::SharedTree;
 use crate::support::mailbox::{BATCH_BYTES, OwnerMessage, packet_weight};
@@ -20,6 +21,7 @@ use reports::{Report, Reports};
 use std::num::NonZeroU64;
 use std::time::{Duration, Instant};
 use zebu_protocol::effect::Serving;
+use zebu_protocol::id::Zxid;
 use zebu_protocol::input::{Input, Submission};
 use zebu_protocol::server::{ReadStore as _, Server};
 use zebu_protocol::wire::op::OpCode;
@@ -49,6 +51,8 @@ pub struct Admission {
     /// When freed memory was last collected.
     collected_at: Option<Instant>,
     serving: Option<Serving>,
+    /// What the monitor was last told about the learners.
+    log_needed_after: Option<Zxid>,
     reports: Reports,
     /// Counted only while a follower has reported a capacity.
     growth: GrowthInFlight,
@@ -94,6 +98,12 @@ impl Admission {
 
         let history = &server.peer().state().history;
         self.growth.end_batch(history.last(), history.committed());
+
+        let log_needed_after = outputs.quorum.as_ref().and_then(Quorum::log_needed_after);
+        if std::mem::replace(&mut self.log_needed_after, log_needed_after) != log_needed_after {
+            space.keep_log_after(log_needed_after);
+        }
+
         self.findings = space.take(std::mem::take(&mut self.taken) as u64);
         self.update(server.peer(), outputs);
 

@@ -24,8 +24,8 @@ const SHORTAGE: i32 = 0x5a42_5301;
 const CAPACITY: i32 = 0x5a42_5302;
 const WRITE_RATE: i32 = 0x5a42_5303;
 
-/// The write rate during a long sync. Faster clients would outrun the learner, or make the leader purge the log that the
-/// learner needs next.
+/// The write rate during a long sync. Faster clients would outrun the learner, or write more log than the leader can
+/// keep for it.
 const SYNC_RATE: NonZeroU64 = NonZeroU64::new(16 << 20).unwrap();
 
 /// What a server says about its space.
@@ -81,7 +81,7 @@ impl Reports {
         let alone = Report { shortage: own.shortage, ..Report::default() };
         let Some(quorum) = quorum else { return alone };
 
-        let sync_rate = quorum.has_learner_catching_up().then_some(SYNC_RATE);
+        let sync_rate = quorum.log_needed_after().and(Some(SYNC_RATE));
         if own == Report::default() && sync_rate.is_none() && self.received.is_empty() && self.sent.is_empty() {
             return alone;
         }

@@ -50,7 +50,7 @@ use zebu_protocol::config::Membership;
 use zebu_protocol::disk::names::Compression;
 use zebu_protocol::disk::txn_log::MAX_ENTRY;
 use zebu_protocol::effect::DropReason;
-use zebu_protocol::id::{ConnId, ServerId};
+use zebu_protocol::id::{ConnId, ServerId, Zxid};
 use zebu_protocol::input::Input;
 use zebu_protocol::wire::peer::{Limits, PacketDecoder, PeerMsg, Sender};
 use zebu_protocol::zab::sync::{HistoryFault, HistoryRequest};
@@ -165,8 +165,8 @@ struct Queue {
     messages: UnboundedSender<Outgoing>,
     backlog: Arc<Backlog>,
     limit: Limit,
-    /// Whether the learner needs history from the disk or a snapshot, and is not up to date yet.
-    is_catching_up: bool,
+    /// If the learner is in a long sync: it may still need the log after this transaction.
+    needs_log_after: Option<Zxid>,
     /// Signals that the core has closed the connection.
     dropped: Arc<Notify>,
     /// Whether the socket stays open after the last message, until the peer has closed its side.
@@ -312,7 +312,7 @@ impl<Q: Send + 'static> Quorum<Q> {
             return;
         }
 
-        queue.is_catching_up &= !matches!(msg, PeerMsg::UpToDate);
+        queue.needs_log_after.take_if(|_| matches!(msg, PeerMsg::UpToDate));
         if waiting == 0 && queue.turn.len() + weight(&msg) <= WRITE_BYTES {
             msg.encode(&mut queue.turn);
             queue.packets_in_turn += 1;
@@ -334,7 +334,8 @@ impl<Q: Send + 'static> Quorum<Q> {
         let mut open = self.shared.open.lock();
         let Some(queue) = open.get_mut(&conn) else { return };
         queue.limit = Limit::History;
-        queue.is_catching_up = true;
+        let (HistoryRequest::Begin { upto: after, .. } | HistoryRequest::Continue { after, .. }) = request;
+        queue.needs_log_after = Some(after);
         queue.hand_over_turn();
         let (pieces, taken) = channel(history::PIECES);
         let (files, mailbox) = (self.files.clone(), self.shared.mailbox.clone());
@@ -350,9 +351,9 @@ impl<Q: Send + 'static> Quorum<Q> {
         }
     }
 
-    /// Whether a learner is in a long sync.
-    pub fn has_learner_catching_up(&self) -> bool {
-        self.shared.open.lock().values().any(|queue| queue.is_catching_up)
+    /// The transaction after which learners may still need the log. `None` if none is in a long sync.
+    pub fn log_needed_after(&self) -> Option<Zxid> {
+        self.shared.open.lock().values().filter_map(|queue| queue.needs_log_after).min()
     }
 
     /// The peer's address and what waits for it, if the connection is open.
@@ -495,7 +496,7 @@ impl<Q: Send + 'static> Shared<Q> {
             packets_in_turn: 0,
             remote,
             limit,
-            is_catching_up: false,
+            needs_log_after: None,
             dropped: dropped.clone(),
             awaits_peer: awaits_peer.clone(),
         };

@@ -47,6 +47,8 @@ pub(super) struct Disk {
     /// All snapshots and logs in ascending order, with the space that their removal frees on this disk.
     pub snapshots: Vec<(Zxid, i64)>,
     pub logs: Vec<(Zxid, i64)>,
+    /// A purge keeps the log after this transaction, because a learner needs it.
+    pub kept_log: Option<Zxid>,
 }
 
 /// What a disk allows.
@@ -196,7 +198,8 @@ impl Disk {
             None => self.logs.len(),
         };
 
-        let logs = sum(&self.logs, old_logs);
+        let unneeded = |kept: Zxid| self.logs.partition_point(|(first, _)| *first <= kept).saturating_sub(1);
+        let logs = sum(&self.logs, self.kept_log.map_or(old_logs, |kept| unneeded(kept).min(old_logs)));
         let newer = old_snapshots.saturating_sub(self.snapshots.len()) as i64 * self.snapshot;
         (logs + sum(&self.snapshots, old_snapshots) + newer, logs)
     }

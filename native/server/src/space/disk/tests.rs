@@ -16,8 +16,17 @@ impl Model {
         let total = total_mib * MIB;
         let reserve = crate::space::volumes::reserve_of(total.unsigned_abs()) as i64;
         let (snapshots, logs) = (vec![(Zxid(0), 0)], vec![(Zxid(1), 0)]);
-        let disk =
-            Disk { total, free: total, reserve, snapshot: 1000, has_logs: true, deletes: 0, retain, snapshots, logs };
+        let disk = Disk {
+            total,
+            free: total,
+            reserve,
+            snapshot: 1000,
+            has_logs: true,
+            retain,
+            snapshots,
+            logs,
+            ..Disk::default()
+        };
         Model { disk, zxid: 0, since_snapshot: 0, early_snapshots: 0 }
     }
 
@@ -71,9 +80,10 @@ impl Model {
     }
 
     fn purge(&mut self) {
-        let Disk { snapshots, logs, free, retain, .. } = &mut self.disk;
+        let Disk { snapshots, logs, free, retain, kept_log, .. } = &mut self.disk;
         let old = snapshots.len() - *retain;
-        let needed = logs.iter().rposition(|(first, _)| *first <= snapshots[old].0).unwrap_or(0);
+        let oldest = snapshots[old].0.min(kept_log.unwrap_or(Zxid(i64::MAX)));
+        let needed = logs.iter().rposition(|(first, _)| *first <= oldest).unwrap_or(0);
         *free += snapshots.drain(..old).chain(logs.drain(..needed)).map(|(_, bytes)| bytes).sum::<i64>();
     }
 
@@ -156,5 +166,23 @@ fn the_disk_that_the_manual_asks_for_is_enough() {
         let mut model = Model::new(100 * (retain as i64 + 3), retain);
         assert!((0..96).all(|_| model.write(MIB, MIB)), "{retain} snapshots");
         assert!((0..1500).all(|_| model.write(2 * MIB, 0)), "{retain} snapshots");
+    }
+}
+
+#[test]
+fn the_disk_that_the_manual_asks_for_keeps_as_much_log_as_a_snapshot_for_a_learner() {
+    for earlier_writes in (500..700).step_by(20) {
+        let mut model = Model::new(1024, 3);
+        assert!((0..160).all(|_| model.write(MIB, MIB)) && (0..earlier_writes).all(|_| model.write(MIB, 0)));
+
+        model.disk.kept_log = Some(Zxid(model.zxid));
+        assert!((0..160).all(|_| model.write(MIB, 0)), "after {earlier_writes} writes");
+        assert!(Some(model.disk.logs[0].0) <= model.disk.kept_log);
+
+        while model.settle().is_none() {
+            model.log(MIB);
+        }
+        model.disk.kept_log = None;
+        assert!((0..500).all(|_| model.write(MIB, 0)), "giving the learner up ends the shortage");
     }
 }

@@ -85,7 +85,7 @@ fn purging_counts_valid_snapshots_of_any_compression() {
     // The same state with another compression does not count again.
     let (_, tree) = snapshots::newest(&disk.dir(), files::ReadAhead::On).expect("readable").expect("there");
     snapshots::write(&disk.dir(), &tree, Compression::Snappy).expect("written");
-    purge::purge(&disk.dir(), &disk.dir(), 4).expect("purged");
+    purge::purge(&disk.dir(), &disk.dir(), 4, None).expect("purged");
     let kept: Vec<_> = names(&disk).into_iter().map(|(counter, _)| counter).collect();
     assert_eq!(kept, [3, 4, 5, 6, 7, 8, 9, 9], "3, 7, 8 and 9 are whole");
     let found = disk.recover().expect("enough is left");

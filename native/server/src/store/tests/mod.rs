@@ -508,7 +508,7 @@ fn purging_keeps_all_files_that_a_start_needs() {
     for n in [7, 8] {
         fs::write(disk.dir().join(format!("snapshot.{:x}", z(n).0)), "torn").expect("written");
     }
-    purge::purge(&disk.dir(), &disk.dir(), 3).expect("purged");
+    purge::purge(&disk.dir(), &disk.dir(), 3, None).expect("purged");
     let valid: Vec<_> = files::snapshots(&disk.dir()).expect("listed").into_iter().map(|(n, ..)| n.counter()).collect();
     assert_eq!(valid, [4, 5, 6, 7, 8], "torn ones do not count");
     let logs: Vec<_> = files::logs(&disk.dir()).expect("listed").into_iter().map(|(f, _)| f.counter()).collect();
@@ -516,6 +516,18 @@ fn purging_keeps_all_files_that_a_start_needs() {
     let found = disk.recover().expect("enough is left");
     assert_eq!((found.snapshot, last(&found)), (z(6), z(8)));
     assert!(!snapshots::seems_valid(&disk.dir().join("snapshot.100000008"), Compression::None));
+}
+
+#[test]
+fn purging_keeps_the_log_that_a_learner_needs() {
+    let disk = disk_with_eight_snapshots();
+    let oldest_after_purge = |kept_log| {
+        purge::purge(&disk.dir(), &disk.dir(), 3, kept_log).expect("purged");
+        (files::snapshots(&disk.dir()).expect("listed")[0].0, files::logs(&disk.dir()).expect("listed")[0].0)
+    };
+
+    assert_eq!(oldest_after_purge(Some(z(3))), (z(6), z(3)));
+    assert_eq!(oldest_after_purge(None), (z(6), z(6)));
 }
 
 #[test]
@@ -528,7 +540,7 @@ fn purging_keeps_a_good_snapshot_if_the_newest_are_damaged_inside() {
         fs::write(path, bytes).expect("written");
     }
 
-    purge::purge(&disk.dir(), &disk.dir(), 3).expect("purged");
+    purge::purge(&disk.dir(), &disk.dir(), 3, None).expect("purged");
 
     assert_eq!(files::snapshots(&disk.dir()).expect("listed")[0].0, z(4));
     assert_eq!(last(&disk.recover().expect("enough is left")), z(8));

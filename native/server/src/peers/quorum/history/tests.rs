@@ -153,7 +153,7 @@ fn a_sync_continues_only_if_no_transaction_is_missing() {
 #[test]
 fn a_snapshot_replaces_missing_or_damaged_files() {
     let disk = Disk::new();
-    purge::purge(disk.folder.path(), disk.folder.path(), 1).expect("purged");
+    purge::purge(disk.folder.path(), disk.folder.path(), 1, None).expect("purged");
     assert_eq!(disk.send(100.0, after(Some(z(1, 2)))), disk.snap());
 
     // A byte of 1:6 has changed.
