@@ -133,7 +133,11 @@ impl Disk {
         let margins = margins.into_iter().filter(|(kind, _)| self.has_logs || *kind == Restriction::Growth);
 
         let cushion = (self.total / 4).min(MAX_CUSHION);
-        let is_urgent = |plan: &Plan| plan.lowest < self.floor() + cushion || purged < self.room_for_growth() + cushion;
+        let is_urgent = |plan: &Plan| {
+            // A cushion that no purge can restore would cause one snapshot after the other.
+            let attainable = (plan.free - self.room_for_growth()).max(0) / 2;
+            plan.lowest < self.floor() + cushion || purged < self.room_for_growth() + cushion.min(attainable)
+        };
         let purge_below = self.room_for_growth() + self.snapshot + cushion.max(MIN_ROOM_WITHOUT_PURGE);
         let advice = match plan {
             _ if self.snapshot > 0 && self.free - self.snapshot < self.reserve => SnapshotAdvice::NoRoom,

@@ -186,3 +186,10 @@ fn the_disk_that_the_manual_asks_for_keeps_as_much_log_as_a_snapshot_for_a_learn
         assert!((0..500).all(|_| model.write(MIB, 0)), "giving the learner up ends the shortage");
     }
 }
+
+#[test]
+fn the_disk_that_the_manual_asks_for_needs_no_snapshots_in_a_row() {
+    let mut model = Model::new(1024, 3);
+    assert!((0..155).all(|_| model.write(MIB, MIB)) && (0..3000).all(|_| model.write(MIB, 0)));
+    assert!(model.early_snapshots < 100, "{}", model.early_snapshots);
+}
