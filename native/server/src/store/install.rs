@@ -1,8 +1,9 @@
 //! Replaces all data by a state that the leader sent, atomically.
 //!
-//! The state is written as `install.<zxid>` (compressed: `install.<zxid>.gz`). As soon as that file exists, only it
-//! counts. Then the older logs and snapshots are set aside ([`replaced_files`]), unless the state certainly contains
-//! them. Finally the file is renamed to a snapshot. If a crash interrupts this, the next start finishes it.
+//! First the logs and snapshots are set aside ([`replaced_files`]), unless the state certainly contains them. Then the
+//! state gets the name `install.<zxid>` (compressed: `install.<zxid>.gz`). As soon as that file exists, only it counts.
+//! Finally the old files are removed, and it is renamed to a snapshot. If a crash interrupts this, the next start
+//! finishes it.
 
 use super::log_index::LogIndex;
 use super::replaced_files::OldData;
@@ -25,11 +26,14 @@ pub fn install(
     compression: Compression,
     old: OldData,
 ) -> Result<(), FileError> {
-    let path = snapshot_dir.join(format!("{PREFIX}{:x}{}", zxid.0, compression.suffix()));
-    match received::file_of(body) {
-        Some((file, _)) => files::rename(file, &path)?,
-        None => snapshots::write_around(&path, body, compression)?,
-    }
+    let path = match received::file_of(body) {
+        Some((file, _)) => file.to_owned(),
+        None => {
+            let path = snapshot_dir.join(format!("{PREFIX}{:x}.tmp", zxid.0));
+            snapshots::write_around(&path, body, compression)?;
+            path
+        }
+    };
 
     let state = Begun { zxid, compression, path };
     let is_intact = !is_damaged(snapshot_dir, log_dir);
@@ -40,15 +44,30 @@ pub fn install(
             keep_old_files(snapshot_dir, log_dir, &state)?
         }
     }
-    finish(snapshot_dir, log_dir, &state)
+    replace(snapshot_dir, log_dir, state)
 }
 
 /// Replaces all data by an uncompressed, durable snapshot `file` in the folder of snapshots. Keeps the old files.
 pub fn install_file(snapshot_dir: &Path, log_dir: &Path, zxid: Zxid, file: &Path) -> Result<(), FileError> {
     replaced_files::keep_all(snapshot_dir, log_dir, zxid)?;
-    let path = snapshot_dir.join(format!("{PREFIX}{:x}", zxid.0));
-    files::rename(file, &path)?;
-    finish(snapshot_dir, log_dir, &Begun { zxid, compression: Compression::None, path })
+    replace(snapshot_dir, log_dir, Begun { zxid, compression: Compression::None, path: file.into() })
+}
+
+/// Puts a state in place of the old files. What is worth keeping of them has been set aside.
+fn replace(snapshot_dir: &Path, log_dir: &Path, state: Begun) -> Result<(), FileError> {
+    let note = settled_note(snapshot_dir, state.zxid);
+    files::data_options().create(true).open(&note).map_err(FileError::new("can't create", &note))?;
+
+    let path = snapshot_dir.join(format!("{PREFIX}{:x}{}", state.zxid.0, state.compression.suffix()));
+    files::rename(&state.path, &path)?;
+    finish(snapshot_dir, log_dir, &Begun { path, ..state })?;
+    files::remove(&note)
+}
+
+/// An empty file which says that nothing more needs to be set aside. Zebu 0.2.0 did that after the rename, and removes
+/// this file at its start.
+fn settled_note(snapshot_dir: &Path, zxid: Zxid) -> PathBuf {
+    snapshot_dir.join(format!("{PREFIX}{:x}.settled.tmp", zxid.0))
 }
 
 /// A state that is not yet renamed to a snapshot.
@@ -118,13 +137,19 @@ pub fn pending(snapshot_dir: &Path) -> Result<Option<Zxid>, FileError> {
 
 /// Finishes an interrupted replacement, and removes incomplete files. Returns the zxid of the state that was installed.
 pub fn resume(snapshot_dir: &Path, log_dir: &Path) -> Result<Option<Zxid>, FileError> {
-    forget_unfinished(snapshot_dir)?;
     let mut begun = begun(snapshot_dir)?;
-    let Some(state) = begun.pop() else { return Ok(None) };
+    let newest = begun.pop();
     for older in begun {
         files::remove(&older.path)?;
     }
-    keep_old_files(snapshot_dir, log_dir, &state)?;
-    finish(snapshot_dir, log_dir, &state)?;
-    Ok(Some(state.zxid))
+
+    if let Some(state) = &newest {
+        if !settled_note(snapshot_dir, state.zxid).exists() {
+            keep_old_files(snapshot_dir, log_dir, state)?;
+        }
+        finish(snapshot_dir, log_dir, state)?;
+    }
+
+    forget_unfinished(snapshot_dir)?;
+    Ok(newest.map(|state| state.zxid))
 }

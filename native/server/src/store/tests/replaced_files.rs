@@ -1,11 +1,11 @@
 //! Data that a truncation or a leader's state replaces.
 
 use super::*;
-use crate::store::damage_marker;
 use crate::store::inspect::LogFacts;
 use crate::store::past_state::{Until, rebuild};
 use crate::store::replaced_files::{OldData, has_only_proposals};
 use crate::store::request::restored_zxid;
+use crate::store::{damage_marker, install};
 
 /// The last transaction that a backup finds in each folder that was set aside, in the order of their names.
 fn kept(disk: &Disk) -> Vec<Zxid> {
@@ -80,6 +80,24 @@ fn an_interrupted_replacement_keeps_the_old_data_once() {
         }
         assert_eq!((disk.last(), kept(&disk)), (Ok(z(2)), vec![z(3)]), "{folder}, {left}");
     }
+}
+
+#[test]
+fn a_crash_while_old_files_are_removed_keeps_no_copy_of_them() {
+    let (disk, ..) = three();
+    let (zxid, dir) = (at(2, 1), disk.dir());
+    let Record::Install { body, .. } = state(zxid, [zxid], 0) else { panic!("no state") };
+    disk.run([Record::AcceptedEpoch(Epoch(2))]);
+
+    // It can't be removed, which ends the replacement as a crash would.
+    let obstacle = dir.join("log.1");
+    fs::create_dir(&obstacle).expect("created");
+    assert!(install::install(&dir, &dir, zxid, &body, Compression::None, OldData::Contained).is_err());
+    assert!(dir.join("install.200000001").exists() && disk.log(z(1)).exists());
+
+    fs::remove_dir(obstacle).expect("removed");
+    assert_eq!((disk.last(), kept(&disk)), (Ok(zxid), Vec::new()));
+    assert!(files::listing(&dir).expect("listed").iter().all(|(name, _)| !name.starts_with("install.")));
 }
 
 #[test]
