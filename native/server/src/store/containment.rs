@@ -6,6 +6,7 @@
 //! epoch numbers. So the state must reach this server's last transaction within its epoch, and both must have a write of
 //! that epoch with the same zxid and the same time.
 
+use super::damage_marker;
 use super::log_source::scan;
 use super::snapshots::{SnapshotFile, Unusable};
 use crate::store::request::restored_zxid;
@@ -21,7 +22,7 @@ use zebu_protocol::wire::txn::TxnHeader;
 /// The zxid and the time of a write.
 type Write = (Zxid, i64);
 
-/// Whether the snapshot `state` at `zxid` contains everything in the two folders.
+/// Whether the snapshot `state` at `zxid` contains everything in the two folders. Their files must not be damaged.
 pub fn contains_all(state: &SnapshotFile, zxid: Zxid, snapshot_dir: &Path, log_dir: &Path) -> Result<bool, Unusable> {
     let newest = files::snapshots(snapshot_dir)?.pop();
     let Some(logged) = last_logged(log_dir)? else { return Ok(false) };
@@ -39,6 +40,11 @@ pub fn contains_all(state: &SnapshotFile, zxid: Zxid, snapshot_dir: &Path, log_d
     }
 
     let from_last_on = last..restored_zxid(last.epoch());
+    // These files are from an interrupted repair, so the server has acknowledged none of it.
+    if from_last_on.contains(&zxid) && [snapshot_dir, log_dir].into_iter().any(damage_marker::is_marked) {
+        return Ok(true);
+    }
+
     let (mut reaches_last, mut common) = (from_last_on.contains(&zxid), None);
     for_each_write(state, |write @ (zxid, _)| {
         reaches_last |= from_last_on.contains(&zxid);

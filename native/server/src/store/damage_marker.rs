@@ -11,6 +11,9 @@ pub const MARKER: &str = "zebu.damage";
 /// The prefix of damaged files that are kept.
 pub const PREFIX: &str = "damaged.";
 
+/// The last line of a marker, once the other files are a leader's.
+const REPLACED: &str = "The damaged files are set aside, but the copy from the leader is not complete yet.\n";
+
 /// Whether a folder is marked as damaged.
 pub fn is_marked(dir: &Path) -> bool {
     dir.join(MARKER).exists()
@@ -20,6 +23,22 @@ pub fn is_marked(dir: &Path) -> bool {
 /// the folder of the log.
 pub fn mark(dir: &Path, fact: &str) -> Result<(), FileError> {
     files::write_whole(&dir.join(MARKER), format!("{fact}\n").as_bytes())
+}
+
+/// Whether a folder is marked, and still has the files for which it was marked.
+pub(super) fn has_damaged_files(dir: &Path) -> bool {
+    is_marked(dir) && !std::fs::read_to_string(dir.join(MARKER)).is_ok_and(|text| text.ends_with(REPLACED))
+}
+
+/// Notes that the damaged files of a folder are set aside. It stays marked.
+pub(super) fn note_replacement(dir: &Path) -> Result<(), FileError> {
+    if !has_damaged_files(dir) {
+        return Ok(());
+    }
+
+    let path = dir.join(MARKER);
+    let fact = std::fs::read(&path).map_err(FileError::new("can't read", &path))?;
+    files::write_whole(&path, &[&fact, REPLACED.as_bytes()].concat())
 }
 
 /// Removes the markers, once all data is durable again.

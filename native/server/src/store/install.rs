@@ -79,7 +79,7 @@ struct Begun {
 }
 
 fn is_damaged(snapshot_dir: &Path, log_dir: &Path) -> bool {
-    damage_marker::is_marked(snapshot_dir) || damage_marker::is_marked(log_dir)
+    damage_marker::has_damaged_files(snapshot_dir) || damage_marker::has_damaged_files(log_dir)
 }
 
 /// Sets the old files aside, unless the state certainly contains them.
@@ -101,6 +101,7 @@ fn finish(snapshot_dir: &Path, log_dir: &Path, state: &Begun) -> Result<(), File
         files::data_files(dir)?.iter().try_for_each(|(_, old)| remove(old))?;
         files::sync_dir(dir)?;
     }
+    [log_dir, snapshot_dir].into_iter().try_for_each(damage_marker::note_replacement)?;
 
     let mut index = LogIndex::new(snapshot_dir);
     index.insert(state.zxid);

@@ -156,3 +156,17 @@ fn proposals_that_are_in_a_snapshot_are_kept_with_all_data() {
 
     assert_eq!(kept(&disk), [z(3)]);
 }
+
+#[test]
+fn an_interrupted_repair_keeps_the_damaged_files_once() {
+    let (disk, ..) = three();
+    damage_marker::mark(&disk.dir(), "damaged").expect("marked");
+    for last in 4..=6 {
+        disk.run([state(z(last), [z(last)], 0)]);
+    }
+
+    assert!(damage_marker::is_marked(&disk.dir()));
+    assert_eq!(kept(&disk), [z(3)]);
+    assert!(disk.dir().join("damaged.log.100000001").exists());
+    assert!(!disk.dir().join("damaged.snapshot.100000004").exists());
+}
