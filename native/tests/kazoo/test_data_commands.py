@@ -101,7 +101,7 @@ class DataCommands(EnsembleTest):
 
     def test_removing_replaced_data_removes_nothing_else(self):
         replaced = [folder / "version-2/replaced-by.1" for folder in (self.data, self.logs)]
-        renamed = [self.data / "version-2" / name for name in ("replaced-by.1.keep", "replaced-by.notes")]
+        renamed = [self.data / f"version-2/replaced-by.{end}" for end in ("1.keep", "1.2027", "notes")]
         for folder in replaced + renamed:
             folder.mkdir()
         before = self.files()

@@ -21,6 +21,9 @@ const PREFIX: &str = "replaced-by.";
 /// The name of a folder until it is complete. All files in it are still in their places too.
 const UNFINISHED: &str = "replaced.tmp";
 
+/// A higher number at the end of a name is an operator's, such as a year.
+const MAX_OWN_NUMBER: usize = 99;
+
 /// How many bytes are read at once to find the end of a log.
 const TRIM_STEP: usize = 16 << 10;
 
@@ -99,8 +102,8 @@ fn names(zxid: Zxid) -> impl Iterator<Item = String> {
 /// Whether [`names`] has this one. A folder that an operator has renamed is theirs.
 fn is_own_name(name: &str) -> bool {
     let Some(rest) = name.strip_prefix(PREFIX) else { return false };
-    let (zxid, number) = rest.split_once('.').unwrap_or((rest, "1"));
-    u64::from_str_radix(zxid, 16).is_ok() && number.parse::<u16>().is_ok()
+    let (zxid, _) = rest.split_once('.').unwrap_or((rest, ""));
+    i64::from_str_radix(zxid, 16).is_ok_and(|zxid| names(Zxid(zxid)).take(MAX_OWN_NUMBER).any(|own| own == name))
 }
 
 fn new_unfinished_folder(dir: &Path) -> Result<PathBuf, FileError> {
