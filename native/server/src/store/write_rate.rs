@@ -13,6 +13,9 @@ const BURST: Duration = Duration::from_millis(100);
 /// Clients never wait longer than this at a time, since their pings wait too.
 const MAX_AHEAD: Duration = Duration::from_secs(1);
 
+/// Each client gets at least this part of the rate, however much the others write.
+const LEAST_SHARE: u64 = 64;
+
 /// A limit in bytes per second, and how far the writes are ahead of it.
 #[derive(Debug)]
 pub struct WriteRate {
@@ -47,6 +50,12 @@ impl WriteRate {
         self.due.lock().checked_duration_since(Instant::now() + BURST)
     }
 
+    /// The longest time that a write of this size has to wait. The clients of another server may use up the whole rate.
+    pub fn longest_wait(&self, bytes: usize) -> Duration {
+        let micros = (bytes as u64 * LEAST_SHARE * 1_000_000).checked_div(self.limit.load(Relaxed));
+        micros.map_or(MAX_AHEAD, Duration::from_micros).min(MAX_AHEAD)
+    }
+
     fn limit(&self) -> Option<NonZeroU64> {
         NonZeroU64::new(self.limit.load(Relaxed))
     }
@@ -72,5 +81,12 @@ mod tests {
 
         rate.set(None);
         assert_eq!(rate.wait(), None);
+    }
+
+    #[test]
+    fn a_write_waits_by_its_size_and_at_most_a_second() {
+        let rate = WriteRate::unlimited();
+        rate.set(NonZeroU64::new(LEAST_SHARE * 100_000));
+        assert_eq!([100, 50_000, 1_000_000].map(|bytes| rate.longest_wait(bytes).as_millis()), [1, 500, 1000]);
     }
 }

@@ -2,8 +2,10 @@
 //! a write stays in memory when its client reconnects and sends the next one.
 
 use super::Connection;
-use crate::store::backlog::Source;
+use crate::store::backlog::{DiskBacklog, Source};
 use std::ops::Range;
+use std::time::Instant;
+use tokio::time::sleep_until;
 use zebu_protocol::wire::op::OpCode;
 
 /// The place of the session in the first frame: after the length, the protocol, the last zxid and the timeout.
@@ -16,12 +18,17 @@ impl Connection {
     /// Decides whether the next frame may be processed now. Clients can always read, and resume their sessions.
     pub(super) fn disk_admits_next(&mut self) -> bool {
         self.waits_for_disk = !self.context.disk.admits(self.source()) && self.next_needs_disk();
+        if self.waits_for_disk {
+            let longest = self.context.disk.write_rate.longest_wait(self.incoming.next_length());
+            self.slowed_until.get_or_insert_with(|| Instant::now() + longest);
+        }
         !self.waits_for_disk
     }
 
     /// Whether this client has to keep to the ensemble's write rate. Otherwise a fast one could starve all others.
     pub(super) fn source(&self) -> Source {
-        if self.incoming.bytes.len() > SMALL_INPUT { Source::BusyClient } else { Source::Client }
+        let has_waited = self.slowed_until.is_some_and(|until| until <= Instant::now());
+        if self.incoming.bytes.len() > SMALL_INPUT && !has_waited { Source::BusyClient } else { Source::Client }
     }
 
     fn next_needs_disk(&self) -> bool {
@@ -33,6 +40,17 @@ impl Connection {
             return self.incoming.bytes.get(SESSION_IN_HANDSHAKE).is_some_and(|session| session == [0; 8]);
         }
         self.incoming.next_op().is_some_and(needs_disk)
+    }
+}
+
+/// Waits until the disk takes writes from this source, or until a busy client has waited long enough.
+pub(super) async fn turn_of(disk: &DiskBacklog, source: Source, slowed_until: Option<Instant>) {
+    match (source, slowed_until) {
+        (Source::BusyClient, Some(until)) => tokio::select! {
+            () = disk.room_for(source) => {}
+            () = sleep_until(until.into()) => {}
+        },
+        _ => disk.room_for(source).await,
     }
 }
 

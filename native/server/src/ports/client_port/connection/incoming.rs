@@ -69,6 +69,11 @@ impl Incoming {
         OpCode::from_code(i32::from_be_bytes(op))
     }
 
+    /// The length that the next frame claims to have; 0 if that has not arrived.
+    pub fn next_length(&self) -> usize {
+        self.bytes.first_chunk().map_or(0, |length| u32::from_be_bytes(*length) as usize)
+    }
+
     /// The complete frames, without their lengths.
     fn complete(&self) -> impl Iterator<Item = &[u8]> {
         let mut rest = &self.bytes[..];

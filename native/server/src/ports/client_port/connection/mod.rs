@@ -121,6 +121,8 @@ pub struct Connection {
     silent_until: Option<Instant>,
     /// Whether the next frame was left unprocessed because of the disk.
     waits_for_disk: bool,
+    /// Until when that frame has to keep to the ensemble's write rate.
+    slowed_until: Option<Instant>,
     /// The session that the client has asked for with the right password, until it has got it.
     resuming: Option<SessionId>,
     closing: Option<CloseReason>,
@@ -180,6 +182,7 @@ impl Connection {
             announced: None,
             silent_until: None,
             waits_for_disk: false,
+            slowed_until: None,
             resuming: None,
             closing: None,
         }
@@ -239,7 +242,7 @@ impl Connection {
                         self.context.metrics.counters.request_throttle_wait_count.fetch_add(1, Relaxed);
                     }
                 }
-                () = self.context.disk.room_for(source), if self.waits_for_disk => {}
+                () = disk_wait::turn_of(&self.context.disk, source, self.slowed_until), if self.waits_for_disk => {}
                 () = &mut timer => {
                     if wake_at < limit {
                         self.trim();
@@ -359,7 +362,10 @@ impl Connection {
                 Ok(Some((frame, _))) if frame.is_empty() => {
                     self.refuse(Reason::InvalidRequest, "the client sent an empty frame");
                 }
-                Ok(Some((frame, arrived))) => self.on_frame(frame, arrived),
+                Ok(Some((frame, arrived))) => {
+                    self.slowed_until = None;
+                    self.on_frame(frame, arrived);
+                }
                 Err(e) => self.refuse(Reason::RequestTooLarge, e),
             }
         }
