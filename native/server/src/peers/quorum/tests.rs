@@ -41,19 +41,20 @@ async fn writes_that_clients_wait_for_do_not_count_towards_the_limit() {
 }
 
 #[tokio::test]
-async fn a_learner_is_outrun_from_the_third_round_until_its_sync_ends() {
+async fn a_learner_needs_the_log_after_its_last_round_until_it_is_up_to_date() {
     let (quorum, ours, theirs) = connected().await;
     let conns = crate::clients::client_conns::ClientConns::new(1 << 20);
     let tree = SharedTree::new(conns.into(), crate::metrics::Metrics::new().into());
     let opened = |conn| {
-        let after_round = |_| {
-            quorum.send_history(conn, HistoryRequest::Continue { after: Zxid(1), upto: Zxid(2) }, &tree);
-            quorum.is_outrunning_learner()
-        };
-        assert_eq!([1, 2, 3].map(after_round), [false, false, true]);
+        for after in [Zxid(1), Zxid(5)] {
+            quorum.send_history(conn, HistoryRequest::Continue { after, upto: Zxid(9) }, &tree);
+            assert_eq!(quorum.log_needed_after(), Some(after));
+        }
 
         quorum.send(conn, PeerMsg::NewLeader { epoch: Epoch(1), config: String::new() }, || 0);
-        assert!(!quorum.is_outrunning_learner());
+        assert!(quorum.log_needed_after().is_some(), "it may still be loading a snapshot");
+        quorum.send(conn, PeerMsg::UpToDate, || 0);
+        assert_eq!(quorum.log_needed_after(), None);
         Input::Accepted { conn }
     };
     drop(theirs);
