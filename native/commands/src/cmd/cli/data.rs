@@ -162,7 +162,7 @@ fn explain_write(failure: Failure, data: Option<&Bytes>) -> Failure {
             "the data has {size} bytes, and a server refuses requests above its jute.maxbuffer, 1048575 by default"
         )),
         (Failure::Refused(ZkError::BadArguments, _), _) => failure.with_note(
-            "a server may be short of disk or memory, or the parent may have no sequence numbers left; see the leader's log",
+            "a server may be short of disk or memory, or the parent may have no sequence numbers left; see the logs of this server and the leader",
         ),
         _ => failure,
     }
