@@ -213,6 +213,14 @@ impl History {
         self.size > HELD_BYTES
     }
 
+    /// How far the disk should send the history to a learner, so that memory still has the rest afterwards.
+    ///
+    /// If memory is nearly full, the next transactions move `base` on. A learner that is only sent that far would stay
+    /// behind it for as long as clients write.
+    pub(crate) fn handover(&self, synced: Lsn) -> Zxid {
+        if self.size > HELD_BYTES / 2 { self.durable(synced).min(self.committed) } else { self.base }
+    }
+
     fn is_held(&self, zxid: Zxid) -> bool {
         !self.is_large() && self.held_after.is_some_and(|after| zxid > after)
     }

@@ -312,9 +312,9 @@ impl Leader {
         let took = learner.transfer_began.map(|began| cx.now.mono.since(began));
         learner.has_much_data |= took > Some(state.config.sync_time() / 20);
 
-        let base = state.history.base();
-        if upto < base {
-            self.send_from_disk(state, conn, HistoryRequest::Continue { after: upto, upto: base }, cx);
+        if upto < state.history.base() {
+            let request = HistoryRequest::Continue { after: upto, upto: state.history.handover(state.synced) };
+            self.send_from_disk(state, conn, request, cx);
         } else {
             self.complete(state, conn, upto, cx);
             self.update_history_hold(state);

@@ -85,6 +85,30 @@ fn new_transactions_are_held_or_come_from_disk() {
 }
 
 #[test]
+fn a_learner_catches_up_although_large_writes_keep_the_memory_full() {
+    let mut one = leader();
+    one.peer.state.config.commit_log_count = 500;
+    one.peer.state.history.streams_snapshots = true;
+    let write_mib = |one: &mut TestPeer, count| {
+        for _ in 0..count {
+            let zxid = one.propose_txn(Bytes::from(alloc::vec![0; 1 << 20]));
+            one.packet(1, PeerMsg::Ack { zxid });
+        }
+    };
+    write_mib(&mut one, 40);
+
+    let mut said = one.join(3, 3, z(1, 7));
+    for _ in 0..2 {
+        let Some(HistoryRequest::Begin { upto, .. } | HistoryRequest::Continue { upto, .. }) = requested(&said) else {
+            panic!("memory has moved on, so the disk must send more");
+        };
+        write_mib(&mut one, 10);
+        said = one.step(Input::HistorySent { conn: ConnId(3), upto });
+    }
+    assert_eq!(names(&said).last(), Some(&"NEWLEADER"));
+}
+
+#[test]
 fn snapshots_are_sent_only_to_learners_with_older_logs() {
     let mut one = leader();
     let snapshot = |said: Vec<Effect>| match requested(&said) {

@@ -148,10 +148,14 @@ impl TestPeer {
     }
 
     fn propose(&mut self) -> Zxid {
+        self.propose_txn(Bytes::new())
+    }
+
+    fn propose_txn(&mut self, txn: Bytes) -> Zxid {
         let now = Now { mono: self.now, wall_ms: 0 };
         let mut fx = Effects::quiet();
         let zxid = self.peer.next_zxid(now, &mut fx, &mut self.state_machine).unwrap();
-        self.peer.propose(now, &mut fx, &mut self.state_machine, zxid, Bytes::new());
+        self.peer.propose(now, &mut fx, &mut self.state_machine, zxid, txn);
         for effect in fx.drain().collect::<Vec<_>>() {
             if let Effect::Store { lsn, .. } = effect {
                 self.step(Input::Synced { upto: lsn });
