@@ -1,11 +1,14 @@
 """`zebu backup`, `zebu restore`, and AdminServer's `snapshot` and `restore`."""
 
 import gzip
+import os
 import shutil
+import signal
+import subprocess
 from datetime import UTC, datetime, timedelta
 
 from backups import ADMIN, BackupTest, admin_port, post, znodes
-from ensemble import Ensemble, free_ports, wait_for
+from ensemble import PATIENCE, Ensemble, free_ports, wait_for
 from test_operator import ask_http
 from trees import CONFIG
 
@@ -156,6 +159,18 @@ class Backups(BackupTest):
         self.assertRegex(self.zebu(*backup, code=1), "can't connect.*\n.*this is a client port.*\n.*access denied")
         (server.folder / "auth").write_text("digest:root:a b\n")
         self.assertIn("digest matches", self.zebu(*backup, "--auth-file", server.folder / "auth"))
+
+    def test_an_interrupted_backup_leaves_no_file(self):
+        server = self.new(1).start()[1]
+        command = [os.environ["ZEBU"], "backup", server.folder / "backup", "-s", f"127.0.0.1:{admin_port(server)}"]
+        server.pause()
+
+        for stop in signal.SIGINT, signal.SIGTERM:
+            with subprocess.Popen(command) as backup:
+                wait_for("it has begun", lambda: list(server.folder.glob("backup.*.tmp")))
+                backup.send_signal(stop)
+                self.assertEqual(backup.wait(PATIENCE), 128 + stop)
+            self.assertEqual(list(server.folder.glob("backup*")), [])
 
     def test_a_snapshot_without_streaming_is_written_on_the_server(self):
         server = self.new(1).start()[1]

@@ -3,6 +3,7 @@
 mod directory;
 mod download;
 mod outcome;
+mod partial;
 pub mod restore;
 pub mod save;
 mod time;

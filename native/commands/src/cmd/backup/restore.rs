@@ -2,6 +2,7 @@
 
 use super::directory::{self, DirectoryError};
 use super::outcome::{self, WrittenFile};
+use super::partial::remove_when_stopped;
 use crate::cmd::disk::location;
 use std::net::{TcpStream, ToSocketAddrs as _};
 use std::path::{Path, PathBuf};
@@ -123,6 +124,7 @@ fn open_directory(args: &Args, cfg: &ZooCfg) -> Result<WrittenFile, RestoreError
     let folders = directory::find(&args.file, args.log_dir.as_deref())?;
     let place = cfg.data_dir.ancestors().find(|dir| dir.is_dir()).unwrap_or(Path::new("."));
     let file = place.join(format!("restore.{:x}.tmp", entropy::seed()));
+    remove_when_stopped(&file)?;
 
     let saved = directory::save(&folders, Until::End, false, &file);
     // The backup keeps the file open.

@@ -3,6 +3,7 @@
 use super::directory::{self, DirectoryError};
 use super::download::{AdminClient, AdminUrl, DownloadError};
 use super::outcome::{self, WrittenFile};
+use super::partial::remove_when_stopped;
 use super::time;
 use crate::client::auth_file::{self, AuthFileError};
 use crate::cmd::cli::access::TlsAccess;
@@ -142,6 +143,7 @@ fn save(args: &Args) -> Result<WrittenFile, SaveError> {
     // The name is random, so that two runs never write to the same file.
     let mut partial = args.file.clone();
     partial.as_mut_os_string().push(format!(".{:x}.tmp", entropy::seed()));
+    remove_when_stopped(&partial)?;
     let Some(source) = &args.from else { return Ok(WrittenFile::new(args.file.clone(), download(args, &partial)?)) };
 
     let saved = from_directory(args, source, &partial);
