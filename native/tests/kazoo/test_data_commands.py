@@ -104,9 +104,12 @@ class DataCommands(EnsembleTest):
         renamed = [self.data / f"version-2/replaced-by.{end}" for end in ("1.keep", "1.2027", "notes")]
         for folder in replaced + renamed:
             folder.mkdir()
+        (self.logs / "version-2/damaged.log.1").touch()
         before = self.files()
 
-        self.assertEqual(zebu("purge", "--replaced", self.config).returncode, 0)
+        done = zebu("purge", "--replaced", self.config)
+        self.assertEqual(done.returncode, 0)
+        self.assertIn("kept the files damaged.*", done.stdout)
         self.assertEqual((self.files(), [folder.exists() for folder in replaced]), (before, [False, False]))
         self.assertTrue(all(folder.exists() for folder in renamed))
 

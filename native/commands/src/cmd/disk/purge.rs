@@ -8,7 +8,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use zebu_server::store::inspect::Folders;
-use zebu_server::store::{purge, replaced_files};
+use zebu_server::store::{damage_marker, purge, replaced_files};
 use zebu_server::support::files::{self, FileError};
 
 /// The smallest number of snapshots to keep, as in Apache's tools.
@@ -100,7 +100,17 @@ fn purge_folders(out: &mut dyn Write, args: &Args, folders: &Folders, retain: Op
         }
         (true, _) | (false, 0) => true,
     };
+
+    // They are the same files as in a directory that was set aside, so its removal alone frees nothing.
+    if has_damaged_files(folders).map_err(|e| e.to_string())? {
+        line(out, format!("kept the files {}*; delete them when the repair is over", damage_marker::PREFIX))?;
+    }
     Ok(())
+}
+
+fn has_damaged_files(folders: &Folders) -> Result<bool, FileError> {
+    let all = [files::listing(&folders.snapshots)?, files::listing(&folders.logs)?].concat();
+    Ok(all.iter().any(|(name, _)| name.starts_with(damage_marker::PREFIX)))
 }
 
 fn remove_all(
