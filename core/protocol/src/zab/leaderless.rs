@@ -60,7 +60,7 @@ pub enum NoLeader {
 impl Peer {
     /// Why this server has found no leader. `None` if nothing that it has heard explains that.
     pub fn why_no_leader(&self, now: Instant) -> Option<NoLeader> {
-        // A history that is still arriving keeps any disk busy.
+        // Transactions that keep arriving keep any disk busy.
         let is_receiving = matches!(&self.role, Role::Learning(learner) if learner.is_receiving());
         if !self.state.is_all_synced() && !is_receiving {
             return Some(NoLeader::OwnDisk);

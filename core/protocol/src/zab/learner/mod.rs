@@ -159,9 +159,9 @@ impl Learner {
         matches!(self.step, LearnerPhase::AwaitSync { .. })
     }
 
-    /// Whether the leader has begun to send its history, and has not finished.
+    /// Whether it gets transactions during its sync, and waits for the leader to end that.
     pub(super) fn is_receiving(&self) -> bool {
-        matches!(self.step, LearnerPhase::Receiving { .. })
+        matches!(self.step, LearnerPhase::Receiving { .. } | LearnerPhase::AwaitUpToDate { .. })
     }
 
     /// Whether it waits between two attempts to connect.

@@ -391,6 +391,10 @@ fn the_disk_is_not_blamed_while_the_history_arrives() {
 
     one.packet(1, PeerMsg::NewLeader { epoch: Epoch(2), config: String::new() });
     assert_eq!(one.peer.why_no_leader(one.now), Some(NoLeader::OwnDisk));
+
+    one.step(Input::Synced { upto: one.peer.state.last_lsn });
+    one.packet(1, PeerMsg::Proposal { zxid: z(2, 2), txn: Bytes::new() });
+    assert_eq!(one.peer.why_no_leader(one.now), None);
 }
 
 #[test]
