@@ -113,6 +113,19 @@ class DataCommands(EnsembleTest):
         self.assertEqual((self.files(), [folder.exists() for folder in replaced]), (before, [False, False]))
         self.assertTrue(all(folder.exists() for folder in renamed))
 
+    def test_renaming_one_half_of_replaced_data_keeps_both(self):
+        halves = [
+            self.data / "version-2/replaced-by.1.keep",
+            self.logs / "version-2/replaced-by.1",
+            self.data / "version-2/replaced-by.2",
+            self.logs / "version-2/replaced-by.2-old",
+        ]
+        for folder in halves:
+            folder.mkdir()
+
+        self.assertEqual(zebu("purge", "--replaced", self.config).returncode, 0)
+        self.assertEqual([folder.exists() for folder in halves], [True] * 4)
+
     def test_a_backup_does_not_pass_for_a_snapshot(self):
         before = self.files()
         done = zebu("backup", self.data / "version-2/snapshot.202601010200", "--from", self.config)

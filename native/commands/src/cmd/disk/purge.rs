@@ -136,9 +136,19 @@ fn remove_all(
 }
 
 fn replaced_folders(folders: &Folders) -> Result<Vec<PathBuf>, FileError> {
-    let mut found = replaced_files::folders(&folders.snapshots)?;
-    if !files::is_same(&folders.snapshots, &folders.logs) {
-        found.extend(replaced_files::folders(&folders.logs)?);
+    let Folders { snapshots, logs } = folders;
+    if files::is_same(snapshots, logs) {
+        return replaced_files::folders(snapshots);
+    }
+
+    // The snapshots that an operator keeps are of little use without their logs, and the other way round.
+    let mut found = Vec::new();
+    for (dir, other_dir) in [(snapshots, logs), (logs, snapshots)] {
+        for folder in replaced_files::folders(dir)? {
+            if !replaced_files::has_renamed_half(&folder, other_dir)? {
+                found.push(folder);
+            }
+        }
     }
     Ok(found)
 }
