@@ -107,9 +107,7 @@ class DataCommands(EnsembleTest):
         (self.logs / "version-2/damaged.log.1").touch()
         before = self.files()
 
-        done = zebu("purge", "--replaced", self.config)
-        self.assertEqual(done.returncode, 0)
-        self.assertIn("kept the files damaged.*", done.stdout)
+        self.assertEqual(zebu("purge", "--replaced", self.config).returncode, 0)
         self.assertEqual((self.files(), [folder.exists() for folder in replaced]), (before, [False, False]))
         self.assertTrue(all(folder.exists() for folder in renamed))
 

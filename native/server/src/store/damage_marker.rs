@@ -50,6 +50,11 @@ pub fn unmark(snapshot_dir: &Path, log_dir: &Path) -> Result<(), FileError> {
     Ok(())
 }
 
+/// Whether a file has a name that [`set_aside`] gives.
+pub(super) fn is_set_aside(path: &Path) -> bool {
+    path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(PREFIX))
+}
+
 /// Renames a damaged file, so that the damage can be examined later. Never replaces an earlier one.
 pub fn set_aside(path: &Path) -> Result<(), FileError> {
     let name = path.file_name().unwrap_or_default().display();

@@ -6,7 +6,7 @@
 //!
 //! After a routine failure, the lineages do prove that. The folder then only gets a log with the dropped proposals.
 
-use super::{dir_marker, epochs, log_excerpt, log_index, purge, snapshots};
+use super::{damage_marker, dir_marker, epochs, log_excerpt, log_index, purge, snapshots};
 use crate::platform::file::{FileExt as _, FileId, SyncExt as _, create_dirs, id_at, open_to_sync};
 use crate::support::files::{self, FileError};
 use std::collections::HashSet;
@@ -215,7 +215,7 @@ pub fn has_renamed_half(folder: &Path, other_dir: &Path) -> Result<bool, FileErr
     Ok(!other_dir.join(&*own).exists() && files::listing(other_dir)?.iter().any(|(name, _)| is_renamed(name)))
 }
 
-/// The bytes that only these folders keep in `dir`. A file with several names counts once.
+/// The bytes that removing these folders frees in `dir`. A file with several names counts once.
 pub fn size(dir: &Path) -> Result<u64, FileError> {
     let folders = folders(dir)?;
     if folders.is_empty() {
@@ -224,10 +224,19 @@ pub fn size(dir: &Path) -> Result<u64, FileError> {
 
     // Files and folders may be removed meanwhile.
     let files_in = |folder: &Path| files::listing(folder).unwrap_or_default().into_iter().map(|(_, path)| path);
-    let mut counted: HashSet<FileId> = files_in(dir).filter_map(|path| id_at(&path).ok()).collect();
+    let in_use = files_in(dir).filter(|path| !damage_marker::is_set_aside(path));
+    let mut counted: HashSet<FileId> = in_use.filter_map(|path| id_at(&path).ok()).collect();
     let kept = folders.iter().flat_map(|folder| files_in(folder));
     let unique = kept.filter(|path| id_at(path).is_ok_and(|id| counted.insert(id)));
     Ok(unique.filter_map(|path| path.metadata().ok()).map(|metadata| metadata.len()).sum())
+}
+
+/// The names `damaged.*` that the files in one of the [`folders`] also have. They keep its space in use.
+pub fn other_names(folder: &Path) -> Result<Vec<PathBuf>, FileError> {
+    let own: HashSet<FileId> = files::data_files(folder)?.iter().filter_map(|(_, file)| id_at(file).ok()).collect();
+    let beside = files::listing(files::folder_of(folder))?.into_iter().map(|(_, path)| path);
+    let is_own = |path: &PathBuf| damage_marker::is_set_aside(path) && id_at(path).is_ok_and(|id| own.contains(&id));
+    Ok(beside.filter(is_own).collect())
 }
 
 /// Removes one of the [`folders`], without delaying a server on the same disk.

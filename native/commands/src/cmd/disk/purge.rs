@@ -8,7 +8,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use zebu_server::store::inspect::Folders;
-use zebu_server::store::{damage_marker, purge, replaced_files};
+use zebu_server::store::{purge, replaced_files};
 use zebu_server::support::files::{self, FileError};
 
 /// The smallest number of snapshots to keep, as in Apache's tools.
@@ -27,8 +27,8 @@ pub struct Args {
     /// [default: autopurge.snapRetainCount of ZOO_CFG, or 3]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(KEEP_MIN as u64..))]
     keep: Option<u64>,
-    /// Delete the data that the server has set aside (replaced-by.*), and no old files unless --keep is given. Check first
-    /// that no znodes are missing.
+    /// Delete the data that the server has set aside (replaced-by.*, and its second names damaged.*), and no old
+    /// files unless --keep is given. Check first that no znodes are missing.
     #[arg(long)]
     replaced: bool,
     /// Only print what would be deleted.
@@ -83,6 +83,9 @@ fn purge_folders(out: &mut dyn Write, args: &Args, folders: &Folders, retain: Op
 
     remove_all(out, args, &old, purge::remove)?;
     if args.replaced {
+        for folder in &replaced {
+            remove_all(out, args, &replaced_files::other_names(folder).map_err(|e| e.to_string())?, files::remove)?;
+        }
         remove_all(out, args, &replaced, replaced_files::remove)?;
     }
     if args.json {
@@ -100,17 +103,7 @@ fn purge_folders(out: &mut dyn Write, args: &Args, folders: &Folders, retain: Op
         }
         (true, _) | (false, 0) => true,
     };
-
-    // They are the same files as in a directory that was set aside, so its removal alone frees nothing.
-    if has_damaged_files(folders).map_err(|e| e.to_string())? {
-        line(out, format!("kept the files {}*; delete them when the repair is over", damage_marker::PREFIX))?;
-    }
     Ok(())
-}
-
-fn has_damaged_files(folders: &Folders) -> Result<bool, FileError> {
-    let all = [files::listing(&folders.snapshots)?, files::listing(&folders.logs)?].concat();
-    Ok(all.iter().any(|(name, _)| name.starts_with(damage_marker::PREFIX)))
 }
 
 fn remove_all(

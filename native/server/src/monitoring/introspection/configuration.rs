@@ -103,6 +103,11 @@ impl ServerContext {
 /// The size of the files in a folder, with the data that was set aside there; 0 if it can't be read.
 fn folder_size(dir: &Path) -> u64 {
     let Ok(entries) = std::fs::read_dir(dir) else { return 0 };
-    let own: u64 = entries.flatten().filter_map(|e| e.metadata().ok()).filter(|m| m.is_file()).map(|m| m.len()).sum();
+    let folders = replaced_files::folders(dir).unwrap_or_default();
+    let counted_there: Vec<_> =
+        folders.iter().flat_map(|folder| replaced_files::other_names(folder)).flatten().collect();
+
+    let files = entries.flatten().filter(|entry| !counted_there.contains(&entry.path()));
+    let own: u64 = files.filter_map(|e| e.metadata().ok()).filter(|m| m.is_file()).map(|m| m.len()).sum();
     own + replaced_files::size(dir).unwrap_or(0)
 }
