@@ -212,6 +212,32 @@ class Scarcity(EnsembleTest):
 
         self.assertEqual(synced(ensemble.client(ensemble[1])).exists("/state").version, 100)
 
+    def test_a_repair_leaves_room_for_updates(self):
+        ensemble = self.begin([80, None, None], **AUTOPURGE)
+        client, value, server = ensemble.client(ensemble.leader()), os.urandom(200_000), ensemble[1]
+        folder = server.folder / "version-2"
+        for number in range(45):
+            client.create(f"/{number}", value)
+
+        def update(times):
+            for _ in range(times):
+                client.set("/0", value)
+                synced(watcher)
+
+        watcher = ensemble.client(server)
+        update(300)
+        watcher.stop()
+        server.stop()
+        (folder / "zebu.damage").write_text("a log is damaged\n")
+        watcher = ensemble.start().client(server)
+        update(200)
+
+        (kept,) = folder.glob("replaced-by.*")
+        self.assertEqual(zebu("backup", server.folder / "rescued", "--from", kept).returncode, 0)
+        self.assertGreater(int(server.monitored()["zk_datadir_replaced_data_bytes"]), 9_000_000)
+        self.assertEqual(zebu("purge", "--replaced", server.config).returncode, 0)
+        self.assertEqual([*folder.glob("damaged.*"), *folder.glob("replaced-by.*")], [])
+
     def test_an_early_snapshot_shows_how_well_the_data_compresses(self):
         ensemble = self.begin([64], **{"snapshot.compression.method": "snappy"}, **AUTOPURGE)
         client = ensemble.client()

@@ -8,7 +8,8 @@
 use super::log_index::LogIndex;
 use super::replaced_files::OldData;
 use super::snapshots::{self, SnapshotFile};
-use super::{containment, damage_marker, received, replaced_files};
+use super::{containment, damage_marker, purge, received, replaced_files};
+use crate::platform::file::free_space;
 use crate::support::files::{self, FileError, ReadAhead};
 use std::path::{Path, PathBuf};
 use tracing::warn;
@@ -16,6 +17,9 @@ use zebu_protocol::disk::names::{self, Compression};
 use zebu_protocol::id::Zxid;
 
 const PREFIX: &str = "install.";
+
+/// Beside a new state, a server needs room for two more snapshots that a purge keeps, one that it writes, and the log.
+const FREE_SNAPSHOTS: u64 = 5;
 
 /// Replaces all data in the two folders.
 pub fn install(
@@ -92,7 +96,19 @@ fn keep_old_files(snapshot_dir: &Path, log_dir: &Path, state: &Begun) -> Result<
             Err(error) => warn!("can't compare the old files with the state at {}: {error}; keeping them", state.zxid),
         }
     }
+
+    // The newest intact snapshot and the log after it have the whole state. Older files would take the room that this
+    // server needs for its own snapshots, and the ensemble would refuse writes.
+    if is_disk_tight(snapshot_dir, state) {
+        purge::purge(snapshot_dir, log_dir, 1, None)?;
+    }
     replaced_files::keep_all(snapshot_dir, log_dir, state.zxid)
+}
+
+/// If a size can't be read, nothing is removed.
+fn is_disk_tight(snapshot_dir: &Path, state: &Begun) -> bool {
+    let sizes = free_space(snapshot_dir).ok().zip(state.path.metadata().ok());
+    sizes.is_some_and(|(free, file)| (1..FREE_SNAPSHOTS * file.len()).contains(&free))
 }
 
 fn finish(snapshot_dir: &Path, log_dir: &Path, state: &Begun) -> Result<(), FileError> {
