@@ -26,7 +26,7 @@ const MAX_BLOCK: usize = 1 << 20;
 pub enum Compressor<W: Write> {
     /// No compression.
     Plain(W),
-    /// The same compression level as Apache's server.
+    /// At the fastest level. The usual one makes files a sixth smaller, but is no faster than clients may write.
     Gzip(GzEncoder<W>),
     /// Boxed, since it contains a large table.
     Snappy(Box<SnappyWriter<W>>),
@@ -40,7 +40,7 @@ impl<W: Write> Compressor<W> {
     pub fn new(out: W, compression: Compression) -> io::Result<Compressor<W>> {
         Ok(match compression {
             Compression::None => Compressor::Plain(out),
-            Compression::Gzip => Compressor::Gzip(GzEncoder::new(out, flate2::Compression::default())),
+            Compression::Gzip => Compressor::Gzip(GzEncoder::new(out, flate2::Compression::fast())),
             Compression::Snappy => Compressor::Snappy(Box::new(SnappyWriter::new(out)?)),
         })
     }
