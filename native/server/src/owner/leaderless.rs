@@ -102,9 +102,11 @@ fn progress(peer: &Peer) -> String {
     match peer.role() {
         Role::Looking(_) => "a quorum of voters answers, but their elections fail. Read the logs of the others".into(),
         Role::Leading(_) => "this server was elected, but too few voters are in sync with it yet".into(),
-        Role::Learning(learner) => {
-            format!("server {} was elected, but has not synchronised this server yet", learner.leader())
-        }
+        Role::Learning(learner) => format!(
+            "server {} was elected, but has not synchronised this server yet. Its log says what it sends. If this \
+             lasts, check that the link and this server's disk are faster than the clients' writes",
+            learner.leader()
+        ),
     }
 }
 
