@@ -172,6 +172,19 @@ class Backups(BackupTest):
                 self.assertEqual(backup.wait(PATIENCE), 128 + stop)
             self.assertEqual(list(server.folder.glob("backup*")), [])
 
+    def test_an_interrupted_restore_can_be_repeated(self):
+        file, expected = self.small_backup()
+        for settings in ({}, {"dataLogDir": lambda server: server.folder / "log"}):
+            target = self.new(1, **settings)
+            self.zebu("restore", file, target[1].config)
+            # The last step of a restore gives the snapshot its name.
+            (snapshot,) = target[1].folder.glob("version-2/snapshot.*")
+            snapshot.rename(f"{snapshot}.tmp")
+
+            self.zebu("restore", file, target[1].config)
+            self.assertEqual(list(target[1].folder.glob("version-2/*.tmp")), [])
+            self.assert_has(target.start(), expected)
+
     def test_a_snapshot_without_streaming_is_written_on_the_server(self):
         server = self.new(1).start()[1]
         written = self.ensemble.client().set("/", b"x").mzxid

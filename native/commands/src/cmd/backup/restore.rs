@@ -88,7 +88,11 @@ fn restore(args: &Args) -> Result<WrittenFile, RestoreError> {
     require_empty(&cfg.data_dir.join("version-2"))?;
     require_empty(&cfg.data_log_dir.join("version-2"))?;
 
+    // An interrupted restore may have left files, also those of only one of the two folders.
     let dirs = Dirs::open(&cfg.data_dir, &cfg.data_log_dir, cfg.id)?;
+    empty(&dirs)?;
+    dirs.write_markers()?;
+
     // A reconfiguration must get a higher version than the one that the configuration files have.
     let accepted =
         backup.accepted_epoch_at(zebu_server::support::clock::wall_millis()).max(Zxid(cfg.ensemble.version()).epoch());
@@ -103,14 +107,15 @@ fn restore(args: &Args) -> Result<WrittenFile, RestoreError> {
     };
 
     if let Err(error) = write() {
-        empty_again(&dirs).map_err(|left| RestoreError::NotRemoved(error.to_string(), left))?;
+        // A server would take the files for data.
+        empty(&dirs).map_err(|left| RestoreError::NotRemoved(error.to_string(), left))?;
         return Err(error);
     }
     Ok(WrittenFile { file: dirs.snapshots.join(names::snapshot(zxid, cfg.storage.compression)), ..source })
 }
 
-/// Removes the files of a restore that has failed. A server would take them for data, and the next restore would refuse.
-fn empty_again(dirs: &Dirs) -> Result<(), FileError> {
+/// Removes the files of a restore that was not finished.
+fn empty(dirs: &Dirs) -> Result<(), FileError> {
     for dir in [&dirs.snapshots, &dirs.logs] {
         for (_, file) in files::listing(dir)?.into_iter().filter(|(_, path)| path.is_file()) {
             files::remove(&file)?;
@@ -184,8 +189,17 @@ fn running_member(cfg: &ZooCfg) -> Option<ServerId> {
 }
 
 fn require_empty(dir: &Path) -> Result<(), RestoreError> {
-    if dir.exists() && files::listing(dir)?.iter().any(|(name, _)| name != "lost+found") {
+    if dir.exists() && files::listing(dir)?.iter().any(|(name, _)| name != "lost+found" && !is_written_first(name)) {
         return Err(RestoreError::NotEmpty(dir.into()));
     }
     Ok(())
+}
+
+/// Whether a restore writes this file before its snapshot is complete. None of these has any data of its own.
+fn is_written_first(name: &str) -> bool {
+    let small = [epochs::ACCEPTED, epochs::CURRENT, epochs::RECORD, lineage::NAME, dir_marker::NAME];
+    match name.strip_suffix(".tmp") {
+        Some(begun) => small.contains(&begun) || begun.starts_with("snapshot."),
+        None => small.contains(&name),
+    }
 }
