@@ -156,6 +156,24 @@ class Scarcity(EnsembleTest):
         for server in ensemble.servers.values():
             self.assertLess(peak_kib(server), limit_kib)
 
+    def test_a_follower_replaces_a_tree_that_fills_its_memory(self):
+        limit_kib = 256 << 10
+        ensemble = self.begin([None, None, None], memoryLimitInKb=limit_kib, forceSync="no")
+        client, follower = ensemble.client(ensemble.leader()), ensemble.followers()[0]
+        old = Filler(client, 100_000, 20)
+        old.fill()
+        follower.stop()
+
+        for request in [client.delete_async(path) for path in old.created]:
+            request.get(timeout=PATIENCE)
+        new = Filler(client, 300_000, 10, name="new")
+        new.await_room()
+        new.fill()
+
+        ensemble.start()
+        self.assertEqual(new.lost(ensemble.client(follower)), set())
+        self.assertLess(peak_kib(follower), limit_kib * 0.92)
+
     def test_memory_is_returned_after_deletes_during_a_snapshot(self):
         limit_kib, slow_snapshots = 256 << 10, {"snapshot.compression.method": "gz", "snapCount": 1000}
         server = self.begin([None], memoryLimitInKb=limit_kib, forceSync="no", **slow_snapshots)[1]

@@ -10,6 +10,7 @@ use crate::clients::message_queue::MessageQueue;
 use crate::metrics::Metrics;
 use crate::metrics::groups::ApplyMetrics;
 use crate::support::files::ReadAhead;
+use crate::support::memory_limit::await_return_of_free_memory;
 use parking_lot::RwLock;
 use std::path::Path;
 use std::sync::Arc;
@@ -91,6 +92,8 @@ impl SharedTree {
             tree.succeed(&old);
             old
         }));
+        await_return_of_free_memory();
+
         Ok(file.tree(Some(zxid))?.0)
     }
 

@@ -3,6 +3,10 @@
 use crate::platform::{cgroup, usage};
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::time::Duration;
+
+/// The allocator keeps free memory for a second.
+const RETURN_DELAY: Duration = Duration::from_millis(1100);
 
 /// The lowest `memoryLimitInKb` of the servers in this process, in bytes.
 static CONFIGURED: AtomicUsize = AtomicUsize::new(usize::MAX);
@@ -31,6 +35,16 @@ pub fn queue_limit() -> usize {
 /// which a quiet server may not do for hours. A block of this size has a page of its own.
 pub fn return_free_memory() {
     drop(std::hint::black_box(Vec::<u8>::with_capacity(1 << 20)));
+}
+
+/// Waits until the memory that was just freed is given back, unless there is room for as much again. Blocks of another
+/// size can't always use it.
+pub fn await_return_of_free_memory() {
+    if usage::own_memory().is_ok_and(|memory| memory.resident > usable_memory() as u64 / 2) {
+        collect_freed_blocks();
+        std::thread::sleep(RETURN_DELAY);
+        return_free_memory();
+    }
 }
 
 /// Lets the allocator notice which of this thread's blocks other threads have freed. Each such block keeps a whole page in
