@@ -7,40 +7,68 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use tracing::{debug, info};
+use zebu_protocol::disk::names::Compression;
 use zebu_protocol::id::Zxid;
 
 /// How many bytes of a large file are freed between two syncs.
 const FREED_AT_ONCE: u64 = 16 << 20;
 
+type Snapshot = (Zxid, Compression, PathBuf);
+
 /// The files that may be removed: logs first, each kind in ascending order. The newest `retain` snapshots that seem valid
-/// stay, and every log that may hold a transaction after the oldest of them. Invalid snapshots do not count towards
+/// stay, and every log that may hold a transaction after the oldest of them. Damaged snapshots do not count towards
 /// `retain`.
 pub fn plan(snapshot_dir: &Path, log_dir: &Path, retain: usize) -> Result<Vec<PathBuf>, FileError> {
     let (snapshots, logs) = (files::snapshots(snapshot_dir)?, files::logs(log_dir)?);
 
-    // Two snapshots of the same zxid with different compression count as one. Decompression takes time, so no more files
-    // are checked than needed.
-    let mut last = None;
-    let complete = snapshots.iter().rev().filter(|(zxid, compression, path)| {
-        let counts = last != Some(*zxid) && snapshots::seems_valid(path, *compression);
-        if counts {
-            last = Some(*zxid);
+    // Decompression takes time, so no more files are checked than needed.
+    let (mut counted, mut damaged, mut old) = (Vec::new(), Vec::new(), Vec::new());
+    for snapshot @ (zxid, compression, path) in snapshots.iter().rev() {
+        // Two snapshots of the same zxid with different compression count as one.
+        if counted.last() == Some(zxid) {
+            continue;
         }
-        counts
-    });
-
-    for (oldest_kept, compression, path) in complete.skip(retain.saturating_sub(1)) {
-        let needed_from = logs.iter().rev().map(|(first, _)| first).find(|first| *first <= oldest_kept);
-        let old_logs = logs.iter().filter(|(first, _)| needed_from.is_some_and(|from| first < from));
-        let old_snapshots = snapshots.iter().filter(|(zxid, ..)| zxid < oldest_kept);
-        let old: Vec<_> = old_logs.map(|(_, path)| path).chain(old_snapshots.map(|(.., path)| path)).cloned().collect();
+        if !snapshots::seems_valid(path, *compression) {
+            damaged.push(snapshot);
+            continue;
+        }
+        counted.push(*zxid);
+        if counted.len() < retain {
+            continue;
+        }
 
         // With its logs, this one snapshot is enough for a start, even if the newer ones turn out to be damaged.
-        if old.is_empty() || snapshots::is_intact(path, *compression) {
-            return Ok(old);
+        let before = files_before(*zxid, &snapshots, &logs);
+        if before.is_empty() || snapshots::is_intact(path, *compression) {
+            old = before;
+            break;
         }
+        damaged.push(snapshot);
     }
-    Ok(Vec::new())
+
+    old.extend(superseded(&damaged, &snapshots));
+    Ok(old)
+}
+
+/// The files that a start from the snapshot at `oldest_kept` doesn't need.
+fn files_before(oldest_kept: Zxid, snapshots: &[Snapshot], logs: &[(Zxid, PathBuf)]) -> Vec<PathBuf> {
+    let needed_from = logs.iter().rev().map(|(first, _)| first).find(|first| **first <= oldest_kept);
+    let old_logs = logs.iter().filter(|(first, _)| needed_from.is_some_and(|from| first < from));
+    let old_snapshots = snapshots.iter().filter(|(zxid, ..)| *zxid < oldest_kept);
+    old_logs.map(|(_, path)| path).chain(old_snapshots.map(|(.., path)| path)).cloned().collect()
+}
+
+/// Those of the `damaged` snapshots that are older than an intact one. They would take the room of their replacements.
+fn superseded(damaged: &[&Snapshot], all: &[Snapshot]) -> Vec<PathBuf> {
+    let Some((oldest, ..)) = damaged.last() else { return Vec::new() };
+    let mut newer = all.iter().rev().filter(|snapshot| snapshot.0 > *oldest && !damaged.contains(snapshot));
+    let Some((intact, ..)) = newer.find(|(_, compression, path)| snapshots::is_intact(path, *compression)) else {
+        return Vec::new();
+    };
+
+    // A file that this user can't open may be intact.
+    let useless = damaged.iter().rev().filter(|(zxid, _, path)| zxid < intact && File::open(path).is_ok());
+    useless.map(|(.., path)| path.clone()).collect()
 }
 
 /// Removes the files of the [`plan`], except the log after `kept_log`.

@@ -363,7 +363,7 @@ pub(super) fn is_intact(path: &Path, compression: Compression) -> bool {
         Ok(false) => "its checksum is wrong".to_string(),
         Err(error) => error.to_string(),
     };
-    warn!("{} is damaged, so older files are kept: {why}", path.display());
+    warn!("{} is damaged, so a purge doesn't count it: {why}", path.display());
     false
 }
 

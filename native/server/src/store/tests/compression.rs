@@ -87,7 +87,7 @@ fn purging_counts_valid_snapshots_of_any_compression() {
     snapshots::write(&disk.dir(), &tree, Compression::Snappy).expect("written");
     purge::purge(&disk.dir(), &disk.dir(), 4, None).expect("purged");
     let kept: Vec<_> = names(&disk).into_iter().map(|(counter, _)| counter).collect();
-    assert_eq!(kept, [3, 4, 5, 6, 7, 8, 9, 9], "3, 7, 8 and 9 are whole");
+    assert_eq!(kept, [3, 7, 8, 9, 9], "3, 7, 8 and 9 are whole");
     let found = disk.recover().expect("enough is left");
     assert_eq!((last(&found), tree_of(&found).digest()), (z(9), digests[9]));
 }

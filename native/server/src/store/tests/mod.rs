@@ -546,6 +546,27 @@ fn purging_keeps_a_good_snapshot_if_the_newest_are_damaged_inside() {
     assert_eq!(last(&disk.recover().expect("enough is left")), z(8));
 }
 
+#[test]
+fn purging_removes_damaged_snapshots_once_a_newer_one_is_intact() {
+    let flip: fn(&mut Vec<u8>) = |bytes| bytes[100] ^= 1;
+    let cut: fn(&mut Vec<u8>) = |bytes| bytes.truncate(100);
+    for damage in [flip, cut] {
+        let disk = disk_with_eight_snapshots();
+        for n in [5, 6] {
+            let path = disk.dir().join(format!("snapshot.{:x}", z(n).0));
+            let mut bytes = fs::read(&path).expect("read");
+            damage(&mut bytes);
+            fs::write(path, bytes).expect("written");
+        }
+
+        purge::purge(&disk.dir(), &disk.dir(), 3, None).expect("purged");
+
+        let kept = files::snapshots(&disk.dir()).expect("listed").into_iter().map(|(zxid, ..)| zxid.counter());
+        assert_eq!(Vec::from_iter(kept), [4, 7, 8]);
+        assert_eq!(files::logs(&disk.dir()).expect("listed")[0].0, z(4));
+    }
+}
+
 /// Files of Apache's server. Damaged ones are handled as by Apache's server or more safely.
 mod apache {
     use super::*;
