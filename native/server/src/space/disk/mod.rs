@@ -179,7 +179,9 @@ impl Disk {
         let least_gain = self.reserve.max(self.snapshot / 8);
         // A server with few snapshots gains nothing at first. But its log would grow until they no longer fit.
         let stale_logs = plan.freed_logs - self.freed_after(0).1;
-        let renews_log = stale_logs >= least_gain.max(self.snapshot * 3 / 2) && plan.free >= self.room_for_growth();
+        let is_last_chance = plan.lowest < self.floor() + self.snapshot / 4;
+        let least_log = if is_last_chance { self.snapshot / 2 } else { self.snapshot * 3 / 2 };
+        let renews_log = stale_logs >= least_gain.max(least_log) && plan.free >= self.room_for_growth();
         plan.free >= purged + least_gain || renews_log
     }
 

@@ -193,3 +193,15 @@ fn the_disk_that_the_manual_asks_for_needs_no_snapshots_in_a_row() {
     assert!((0..155).all(|_| model.write(MIB, MIB)) && (0..3000).all(|_| model.write(MIB, 0)));
     assert!(model.early_snapshots < 100, "{}", model.early_snapshots);
 }
+
+#[test]
+fn a_server_with_one_snapshot_makes_more_while_they_still_fit() {
+    for room_mib in (610..800).step_by(10) {
+        let mut model = Model::new(1024, 3);
+        (model.disk.snapshot, model.disk.snapshots) = (124 * MIB, vec![(Zxid(0), 124 * MIB)]);
+        // Replaced data has the rest.
+        model.disk.free = (room_mib - 124) * MIB;
+
+        assert!((0..3000).all(|_| model.write(MIB, 0)), "{room_mib} MiB");
+    }
+}
