@@ -53,8 +53,9 @@ pub fn install(
 
 /// Replaces all data by an uncompressed, durable snapshot `file` in the folder of snapshots. Keeps the old files.
 pub fn install_file(snapshot_dir: &Path, log_dir: &Path, zxid: Zxid, file: &Path) -> Result<(), FileError> {
-    replaced_files::keep_all(snapshot_dir, log_dir, zxid)?;
-    replace(snapshot_dir, log_dir, Begun { zxid, compression: Compression::None, path: file.into() })
+    let state = Begun { zxid, compression: Compression::None, path: file.into() };
+    keep_what_fits(snapshot_dir, log_dir, &state)?;
+    replace(snapshot_dir, log_dir, state)
 }
 
 /// Puts a state in place of the old files. What is worth keeping of them has been set aside.
@@ -96,9 +97,12 @@ fn keep_old_files(snapshot_dir: &Path, log_dir: &Path, state: &Begun) -> Result<
             Err(error) => warn!("can't compare the old files with the state at {}: {error}; keeping them", state.zxid),
         }
     }
+    keep_what_fits(snapshot_dir, log_dir, state)
+}
 
-    // The newest intact snapshot and the log after it have the whole state. Older files would take the room that this
-    // server needs for its own snapshots, and the ensemble would refuse writes.
+/// The newest intact snapshot and the log after it have the whole state. On a tight disk, older files would take the room
+/// that this server needs for its own snapshots, and the ensemble would refuse writes.
+fn keep_what_fits(snapshot_dir: &Path, log_dir: &Path, state: &Begun) -> Result<(), FileError> {
     if is_disk_tight(snapshot_dir, state) {
         purge::purge(snapshot_dir, log_dir, 1, None)?;
     }
