@@ -7,7 +7,7 @@
 //! After a routine failure, the lineages do prove that. The folder then only gets a log with the dropped proposals.
 
 use super::{damage_marker, dir_marker, epochs, log_excerpt, log_index, purge, snapshots};
-use crate::platform::file::{FileExt as _, FileId, SyncExt as _, create_dirs, id_at, open_to_sync};
+use crate::platform::file::{FileExt as _, FileId, SyncExt as _, create_dirs, id_at, open_to_sync, used_space};
 use crate::support::files::{self, FileError};
 use std::collections::HashSet;
 use std::fs::{self, File};
@@ -145,7 +145,7 @@ fn keep(mut snapshots: Part<'_>, mut logs: Part<'_>, zxid: Zxid, why: &str) -> R
 
     warn!(
         "{why}. The old data is kept in {name}. If znodes are missing, `zebu backup FILE --from {source}` recovers \
-         them; otherwise remove that directory"
+         them; otherwise remove it with `zebu purge --replaced ZOO_CFG`"
     );
     Ok(())
 }
@@ -228,7 +228,7 @@ pub fn size(dir: &Path) -> Result<u64, FileError> {
     let mut counted: HashSet<FileId> = in_use.filter_map(|path| id_at(&path).ok()).collect();
     let kept = folders.iter().flat_map(|folder| files_in(folder));
     let unique = kept.filter(|path| id_at(path).is_ok_and(|id| counted.insert(id)));
-    Ok(unique.filter_map(|path| path.metadata().ok()).map(|metadata| metadata.len()).sum())
+    Ok(unique.filter_map(|path| path.metadata().ok()).map(|metadata| used_space(&metadata)).sum())
 }
 
 /// The names `damaged.*` that the files in one of the [`folders`] also have. They keep its space in use.
