@@ -111,6 +111,15 @@ class DataCommands(EnsembleTest):
         self.assertEqual((self.files(), [folder.exists() for folder in replaced]), (before, [False, False]))
         self.assertTrue(all(folder.exists() for folder in renamed))
 
+    def test_a_link_to_replaced_data_is_not_followed(self):
+        moved = self.data / "elsewhere"
+        moved.mkdir()
+        (moved / "snapshot.1").touch()
+        (self.data / "version-2/replaced-by.1").symlink_to(moved)
+
+        self.assertEqual(zebu("purge", "--replaced", self.config).returncode, 0)
+        self.assertTrue((moved / "snapshot.1").exists())
+
     def test_renaming_one_half_of_replaced_data_keeps_both(self):
         halves = [
             self.data / "version-2/replaced-by.1.keep",

@@ -203,7 +203,9 @@ fn trim(log: &Path) -> io::Result<()> {
 /// The folders with data that was set aside in `dir`, by name.
 pub fn folders(dir: &Path) -> Result<Vec<PathBuf>, FileError> {
     let named = files::listing(dir)?.into_iter().filter(|(name, _)| is_own_name(name));
-    let mut found: Vec<_> = named.map(|(_, path)| path).filter(|path| path.is_dir()).collect();
+    // A link is an operator's, and leads to files elsewhere.
+    let is_folder = |path: &PathBuf| path.symlink_metadata().is_ok_and(|found| found.is_dir());
+    let mut found: Vec<_> = named.map(|(_, path)| path).filter(is_folder).collect();
     found.sort();
     Ok(found)
 }
