@@ -155,3 +155,28 @@ class DataCommands(EnsembleTest):
             begun = reader.stdout.read(1)
             zebu("purge", self.config)
             self.assertEqual((oldest.exists(), len(begun + reader.stdout.read())), (False, size))
+
+
+class CutLogs(EnsembleTest):
+    def is_marked_after_running_alone(self, size):
+        self.ensemble = Ensemble(self._testMethodName, size=size)
+        self.addCleanup(self.ensemble.close)
+        server, client = self.ensemble[1], self.ensemble.start().client(self.ensemble[1])
+        _, kept = client.create("/kept", include_data=True)
+        client.create("/cut")
+        client.stop()
+        for one in self.ensemble.servers.values():
+            one.stop()
+
+        (log,) = server.folder.glob("version-2/log.*")
+        self.assertEqual(zebu("log", "cut", log, "--after", str(kept.czxid), "--yes").returncode, 0)
+        server.config.write_text(re.sub(r"(?m)^server\..*\n", "", server.config.read_text()))
+        server.start()
+        wait_for("it serves alone", server.mode)
+        return (server.folder / "version-2/zebu.damage").exists()
+
+    def test_a_standalone_server_can_vote_again(self):
+        self.assertFalse(self.is_marked_after_running_alone(1))
+
+    def test_a_member_still_has_to_copy_the_data(self):
+        self.assertTrue(self.is_marked_after_running_alone(3))

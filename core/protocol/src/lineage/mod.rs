@@ -258,6 +258,11 @@ impl Lineage {
         self.last == Zxid::ZERO && self.current.is_none_or(|epoch| epoch == Epoch(0))
     }
 
+    /// Whether this server has written the end of its history alone, and has never shared it with another voter.
+    pub fn is_only_copy(&self) -> bool {
+        self.epochs.get(&self.last.epoch()).is_some_and(|start| start.alone) && !self.identity.was_replicated
+    }
+
     /// The last epoch of a server that has always been alone, and has never had a transaction.
     pub fn unused_until(&self) -> Option<Epoch> {
         let is_unused = self.last == Zxid::ZERO && !self.identity.was_replicated;

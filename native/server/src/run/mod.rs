@@ -20,11 +20,11 @@ use crate::owner::{self, Outputs};
 use crate::ports::client_port::port::ClientPort;
 use crate::ports::observer_port;
 use crate::space::{self, Monitor, Watched};
-use crate::store::damaged_recovery::recover_in_ensemble;
+use crate::store::damaged_recovery::{recover_alone, recover_in_ensemble};
 use crate::store::dir::Dirs;
 use crate::store::lineage::{self, LineageWriter};
 use crate::store::members::MemberStore;
-use crate::store::recovery::{RecoveryError, ServerMode, recover, trust_empty};
+use crate::store::recovery::{RecoveryError, trust_empty};
 use crate::store::settings::Settings;
 use crate::store::snapshots::LastSnapshot;
 use crate::store::thread::Storage;
@@ -293,7 +293,7 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), Serve
     }
 
     let mut recovered = if cfg.standalone {
-        recover(&dirs, metrics, ServerMode::Standalone, cfg.storage.check_digests)?
+        recover_alone(&dirs, metrics, cfg.storage.check_digests)?
     } else {
         let initialize = [cfg.data_log_dir.join("initialize"), cfg.data_dir.join("initialize")];
         recover_in_ensemble(&dirs, metrics, &initialize, cfg.storage.autocreate, cfg.storage.check_digests)?

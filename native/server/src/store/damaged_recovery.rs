@@ -7,7 +7,7 @@ use super::dir::Dirs;
 use super::log_index::LogIndex;
 use super::log_source::FileSource;
 use super::recovery::{RecoveryError, ServerMode, recover};
-use super::{epochs, install};
+use super::{epochs, install, lineage};
 use crate::metrics::Metrics;
 use crate::support::files::{self, ReadAhead};
 use std::path::{Path, PathBuf};
@@ -16,6 +16,20 @@ use zebu_protocol::disk::survey::{Survey, survey_sources};
 use zebu_protocol::id::{Epoch, Zxid};
 use zebu_protocol::server::Recovered;
 use zebu_protocol::zab::disk_integrity::DiskIntegrity;
+
+/// Like [`recover`], for a standalone server. If it can start, an operator has repaired any earlier damage.
+///
+/// # Errors
+/// See [`recover`].
+pub(crate) fn recover_alone(dirs: &Dirs, metrics: &Metrics, check_digests: bool) -> Result<Recovered, RecoveryError> {
+    let recovered = recover(dirs, metrics, ServerMode::Standalone, check_digests)?;
+
+    // Nobody has what it has lost. With the marker, it could not vote after it has grown to an ensemble.
+    if lineage::read(&dirs.snapshots)?.is_only_copy() {
+        damage_marker::unmark(&dirs.snapshots, &dirs.logs)?;
+    }
+    Ok(recovered)
+}
 
 /// Like [`recover`], for a server that can copy lost data from others. `initialize` are the files that mark an empty data
 /// directory as intentionally empty. With `autocreate` they are not needed.
