@@ -256,13 +256,23 @@ class Scarcity(EnsembleTest):
         self.assertEqual(zebu("purge", "--replaced", server.config).returncode, 0)
         self.assertEqual([*folder.glob("damaged.*"), *folder.glob("replaced-by.*")], [])
 
-    def test_an_early_snapshot_shows_how_well_the_data_compresses(self):
+    def test_a_server_measures_how_well_the_data_compresses(self):
         ensemble = self.begin([64], **{"snapshot.compression.method": "snappy"}, **AUTOPURGE)
         client = ensemble.client()
         for number in range(120):
             client.create(f"/{number}", bytes(100_000))
 
         wait_for("the estimate falls", lambda: int(ensemble[1].monitored()["zk_next_snapshot_bytes"]) < 6_000_000)
+
+    def test_compression_ends_a_shortage(self):
+        ensemble = self.begin([64], **AUTOPURGE)
+        filler = Filler(ensemble.client(), 100_000, 1)
+        filler.value = bytes(100_000)
+        filler.fill()
+
+        ensemble[1].stop()
+        ensemble.configure(ensemble[1], {"snapshot.compression.method": "snappy", **AUTOPURGE})
+        Filler(ensemble.start().client(), 100, 1, name="again").await_room()
 
     def test_a_small_tree_is_updated_without_end(self):
         client = self.begin([40], **AUTOPURGE).client()

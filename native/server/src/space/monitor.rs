@@ -175,10 +175,14 @@ impl Worker {
         let (resident, limit) = (resident_bytes().unwrap_or(0) as u64, usable_memory() as u64);
         let memory = self.memory.outlook(resident, limit, is_serving.then_some(data));
 
+        if is_serving {
+            self.refine_snapshot_size(&disks, plain_size);
+        }
+
         self.findings.disk = self.disk_restriction(&disks);
         self.findings.is_memory_short = memory.is_short;
         self.findings.is_memory_high = resident > limit / 2;
-        self.findings.advice = if is_serving { self.advice(&disks, plain_size, data) } else { SnapshotAdvice::WhenDue };
+        self.findings.advice = if is_serving { self.advice(&disks, data) } else { SnapshotAdvice::WhenDue };
         self.findings.capacity = if is_serving { capacity(plain_size, &disks, memory.growth) } else { None };
 
         let on_disk = disks.iter().map(|one| one.outlook.headroom.unsigned_abs()).min().unwrap_or(u64::MAX);
@@ -239,12 +243,16 @@ impl Worker {
         disks.iter().filter_map(|one| one.outlook.restriction).max().max(held)
     }
 
-    fn advice(&mut self, disks: &[Measured], plain_size: u64, data: u64) -> SnapshotAdvice {
-        let free = disks.first().map_or(0, |one| one.disk.free.max(0).unsigned_abs());
+    /// A guess at the size of a compressed snapshot must not make the server refuse writes.
+    fn refine_snapshot_size(&mut self, disks: &[Measured], plain_size: u64) {
+        let Some(Measured { disk, outlook, .. }) = disks.first().filter(|one| !one.disk.is_ample()) else { return };
+
+        let tolerated = if outlook.restriction.is_some() { disk.reserve / 2 } else { disk.reserve.max(disk.free / 8) };
+        self.sizes.refine(&self.watched.tree, plain_size, tolerated.unsigned_abs());
+    }
+
+    fn advice(&mut self, disks: &[Measured], data: u64) -> SnapshotAdvice {
         match volumes::advice(disks) {
-            SnapshotAdvice::WhenDue if self.sizes.wants_snapshot(plain_size, self.findings.snapshot_bytes, free) => {
-                SnapshotAdvice::Now
-            }
             SnapshotAdvice::WhenDue if self.memory.wants_snapshot(self.findings.after_snapshot, data) => {
                 SnapshotAdvice::Now
             }

@@ -1,16 +1,30 @@
 //! Predicts the size of the next snapshot file.
 
+use crate::store::compression::Compressor;
+use crate::store::live_snapshot::LiveSnapshot;
+use crate::store::shared_tree::SharedTree;
 use crate::store::snapshots;
-use std::io;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+use tracing::debug;
 use zebu_protocol::disk::names::Compression;
 
-/// How well the newest snapshot was compressed.
+/// The least time between the starts of two trials.
+const TRIAL_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How well the data compresses.
 #[derive(Debug)]
 pub(super) struct SnapshotSizes {
     compression: Compression,
-    /// The newest file, and its sizes if it can be read.
-    newest: Option<(PathBuf, Option<Sizes>)>,
+    /// The newest file with this compression.
+    newest: Option<PathBuf>,
+    /// The sizes of that file, or of a later trial.
+    known: Option<Sizes>,
+    /// The thread that compresses the tree without writing a file.
+    trial: Option<JoinHandle<io::Result<Sizes>>>,
+    tried_at: Option<Instant>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -21,50 +35,87 @@ struct Sizes {
 
 impl SnapshotSizes {
     pub fn new(compression: Compression) -> SnapshotSizes {
-        SnapshotSizes { compression, newest: None }
+        SnapshotSizes { compression, newest: None, known: None, trial: None, tried_at: None }
     }
 
-    /// `plain` is the size without compression. Data that was added since the newest snapshot is assumed not to compress.
+    /// `plain` is the size without compression. Data that was added since the last measurement is assumed not to compress.
     pub fn next(&mut self, newest: Option<(PathBuf, Compression)>, plain: u64) -> u64 {
-        let is_alike = |(_, kind): &(PathBuf, Compression)| *kind != Compression::None && *kind == self.compression;
-        let Some((path, compression)) = newest.filter(is_alike) else {
-            self.newest = None;
+        if self.compression == Compression::None {
             return plain;
-        };
-
-        // Only the file tells how much it contains. The tree may be newer, or not loaded yet.
-        if self.newest.as_ref().is_none_or(|(known, _)| *known != path) {
-            let sizes = Sizes::of(&path, compression).ok();
-            self.newest = Some((path, sizes));
         }
 
-        match self.newest.as_ref().and_then(|(_, sizes)| *sizes) {
+        // Only the file tells how much it contains. The tree may be newer, or not loaded yet.
+        let newest = newest.filter(|(_, kind)| *kind == self.compression).map(|(path, _)| path);
+        if newest != self.newest {
+            self.known = newest.as_ref().and_then(|path| Sizes::of_file(path, self.compression).ok());
+            self.newest = newest;
+        }
+        self.collect_trial();
+
+        match self.known {
             Some(then) if plain >= then.plain => then.on_disk + (plain - then.plain),
             Some(then) => (u128::from(then.on_disk) * u128::from(plain) / u128::from(then.plain)).max(1) as u64,
             None => plain,
         }
     }
 
-    /// Whether a snapshot should show how well the new data compresses, before the guess makes the server refuse growth.
-    /// Even if it doesn't compress, `free` then has room for the snapshot after it.
-    pub fn wants_snapshot(&self, plain: u64, predicted: u64, free: u64) -> bool {
-        let known = self.newest.as_ref().and_then(|(_, sizes)| *sizes).map_or(0, |then| then.plain);
-        self.compression != Compression::None && plain.saturating_sub(known) > free / 6 && predicted < free / 3
+    /// Begins to measure the tree, if more than `tolerated` bytes of it were never measured.
+    pub fn refine(&mut self, tree: &SharedTree, plain: u64, tolerated: u64) {
+        let unknown = plain.saturating_sub(self.known.map_or(0, |then| then.plain));
+        let is_busy = self.trial.is_some() || self.tried_at.is_some_and(|at| at.elapsed() < TRIAL_INTERVAL);
+        if self.compression == Compression::None || unknown <= tolerated || is_busy {
+            return;
+        }
+
+        let (snapshot, compression) = (LiveSnapshot::begin(tree), self.compression);
+        let thread = thread::Builder::new().name("zebu-trial".into());
+        self.tried_at = Some(Instant::now());
+        match thread.spawn(move || Sizes::of_tree(snapshot, compression)) {
+            Ok(trial) => self.trial = Some(trial),
+            Err(error) => debug!("can't start a thread to measure the next snapshot: {error}; trying again"),
+        }
+    }
+
+    fn collect_trial(&mut self) {
+        match self.trial.take_if(|trial| trial.is_finished()).map(JoinHandle::join) {
+            Some(Ok(Ok(sizes))) => self.known = Some(sizes),
+            Some(Ok(Err(error))) => debug!("can't measure the next snapshot: {error}; trying again"),
+            // A panic has already been logged.
+            Some(Err(_)) | None => {}
+        }
     }
 }
 
 impl Sizes {
-    fn of(path: &Path, compression: Compression) -> io::Result<Sizes> {
+    fn of_file(path: &Path, compression: Compression) -> io::Result<Sizes> {
         Ok(Sizes { on_disk: path.metadata()?.len(), plain: snapshots::plain_size(path, compression)? })
+    }
+
+    fn of_tree(snapshot: LiveSnapshot, compression: Compression) -> io::Result<Sizes> {
+        let (plain, mut out) = (snapshot.file_size(), Compressor::new(ByteCount(0), compression)?);
+        snapshot.write_file(None, |piece| out.write_all(&piece))?;
+        Ok(Sizes { on_disk: out.finish()?.0, plain })
+    }
+}
+
+/// Counts what is written to it.
+struct ByteCount(u64);
+
+impl Write for ByteCount {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.0 += bytes.len() as u64;
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::compression::Compressor;
     use std::fs::File;
-    use std::io::Write as _;
 
     #[test]
     fn the_prediction_does_not_depend_on_the_tree_that_was_seen_first() {
