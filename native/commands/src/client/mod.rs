@@ -24,3 +24,7 @@ pub(crate) mod time_limit;
 pub use dial::{Stream, dial, four_letter_word, is_refusal, long_four_letter_word};
 pub use handle::{Events, Handle, PendingAnswer, start};
 pub use status::{Incoming, Options};
+
+/// Why a server may answer a valid write with `BadArguments`.
+pub(crate) const BAD_ARGUMENTS_NOTE: &str = "a server may be short of disk or memory, or the parent may have no sequence \
+    numbers left; see the logs of this server and the leader";

@@ -7,6 +7,7 @@ use super::parse::Parsed;
 use super::session::{Session, check_path, odd};
 use super::show;
 use super::values::{acl, version, wrong};
+use crate::client::BAD_ARGUMENTS_NOTE;
 use base64ct::{Base64, Base64Unpadded, Encoding as _};
 use bytes::Bytes;
 use serde_json::json;
@@ -161,9 +162,7 @@ fn explain_write(failure: Failure, data: Option<&Bytes>) -> Failure {
         (Failure::NoAnswer(RequestError::Lost, _), Some(size @ 1024..)) => failure.with_note(format!(
             "the data has {size} bytes, and a server refuses requests above its jute.maxbuffer, 1048575 by default"
         )),
-        (Failure::Refused(ZkError::BadArguments, _), _) => failure.with_note(
-            "a server may be short of disk or memory, or the parent may have no sequence numbers left; see the logs of this server and the leader",
-        ),
+        (Failure::Refused(ZkError::BadArguments, _), _) => failure.with_note(BAD_ARGUMENTS_NOTE),
         _ => failure,
     }
 }

@@ -3,7 +3,7 @@
 mod child;
 mod drive;
 
-use crate::client::Options;
+use crate::client::{BAD_ARGUMENTS_NOTE, Options};
 use crate::cmd::cli::access::Access;
 use crate::output::{for_stdout, say_error, try_line};
 use child::Child;
@@ -12,6 +12,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 use zebu_client::client::{ClientState, ConnectString, Credential};
 use zebu_client::recipe::{Event, Kind, RecipeCommand, Spec, SpecError};
+use zebu_protocol::error::ZkError;
 use zebu_server::platform::signals::StopSignals;
 use zebu_server::platform::usage;
 use zebu_server::support::printable::printable;
@@ -256,6 +257,9 @@ impl Work {
     async fn on_event(&mut self, event: Event) -> Result<(), String> {
         self.print(&event)?;
         match event {
+            Event::Failed { error: error @ ZkError::BadArguments } => {
+                return Err(format!("request refused: {error}; {BAD_ARGUMENTS_NOTE}"));
+            }
             Event::Failed { error } => return Err(format!("request refused: {error}")),
             Event::Acquired { node, token } => {
                 self.start(&[("ZEBU_NODE", node), ("ZEBU_TOKEN", token.0.to_string())], b"").await?;
