@@ -65,7 +65,10 @@ enum RestoreError {
     TooEarly(u128),
     #[error("the backup did not arrive completely: {0}")]
     Upload(String),
-    #[error("the backup exceeds the limit of {0} bytes (a third of the free space in dataDir); free some space")]
+    #[error(
+        "the backup exceeds the limit of {0} bytes (a third of the free space in dataDir); free some space, \
+             or stop all servers and use zebu restore"
+    )]
     TooLarge(u64),
     #[error("the backup unpacks to more than {0} bytes; send it uncompressed, or use zebu restore")]
     UnpacksTooLarge(u64),
