@@ -1,5 +1,6 @@
 """An ensemble that is short of disk or memory refuses growth, stays up, and recovers by itself."""
 
+import contextlib
 import json
 import os
 import pathlib
@@ -273,6 +274,20 @@ class Scarcity(EnsembleTest):
         ensemble[1].stop()
         ensemble.configure(ensemble[1], {"snapshot.compression.method": "snappy", **AUTOPURGE})
         Filler(ensemble.start().client(), 100, 1, name="again").await_room()
+
+    def test_the_disk_is_measured_while_a_purge_reads_compressed_snapshots(self):
+        ensemble = self.begin([96], **{"snapshot.compression.method": "gz"}, **AUTOPURGE)
+        client, value = ensemble.client(), os.urandom(200_000)
+        for number in range(70):
+            client.create(f"/{number}", value)
+
+        def has_purged_twice():
+            for request in [client.set_async(f"/{number}", value) for number in range(20)]:
+                with contextlib.suppress(BadArgumentsError):
+                    request.get(timeout=PATIENCE)
+            return len(ensemble.log_lines("autopurge kept")) >= 2
+
+        wait_for("the log is purged", has_purged_twice)
 
     def test_a_small_tree_is_updated_without_end(self):
         client = self.begin([40], **AUTOPURGE).client()

@@ -9,6 +9,7 @@
 mod disk;
 mod memory;
 mod monitor;
+mod purges;
 mod shortage;
 mod snapshot_sizes;
 mod volumes;
@@ -26,7 +27,7 @@ use std::time::Duration;
 use zebu_live::checkup::Resource;
 use zebu_protocol::id::Zxid;
 
-/// The longest time that the owner thread waits for new findings. A purge or a slow disk may delay them.
+/// The longest time that the owner thread waits for new findings. A slow disk may delay them.
 const MAX_WAIT: Duration = Duration::from_millis(100);
 
 /// Findings hold for at least this many bytes of writes.

@@ -1,6 +1,7 @@
-//! The thread that measures the disks and the memory, and purges old files.
+//! The thread that measures the disks and the memory, and begins purges.
 
 use super::memory::{MemoryWatch, room_for_clients};
+use super::purges::Purges;
 use super::snapshot_sizes::SnapshotSizes;
 use super::volumes::{self, Measured, Needs, Volumes};
 use super::warnings::{self, Warnings};
@@ -19,7 +20,7 @@ use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
-use tracing::{debug, warn};
+use tracing::debug;
 use zebu_live::checkup::Resource;
 use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::server::ReadStore as _;
@@ -57,7 +58,7 @@ const ZNODE_OVERHEAD: u64 = 128;
 /// The log of deleting a znode with a long path. It is never more than the znode takes in a snapshot.
 const LONG_DELETE: u64 = 1 << 10;
 
-/// A handle to the thread. Dropping it ends the thread, but doesn't wait for that: a purge may take long.
+/// A handle to the thread. Dropping it ends the thread, but doesn't wait for that: a disk may hang.
 #[derive(Debug)]
 pub struct Monitor {
     space: Arc<Space>,
@@ -83,7 +84,7 @@ impl Monitor {
         let worker = Worker {
             watched,
             volumes: volumes_of(dirs, cfg),
-            purges: Purges { interval: cfg.purge_interval, due: Instant::now(), for_space_at: None },
+            purges: Purges::new(cfg.purge_interval),
             sizes: SnapshotSizes::new(cfg.compression),
             memory: MemoryWatch::default(),
             first_served: None,
@@ -138,11 +139,7 @@ impl Worker {
         loop {
             let wants_purge = self.measure();
             if self.purges.is_due(wants_purge, (self.findings.after_snapshot, self.kept_log)) {
-                let Volumes { snapshot_dir, log_dir, retain, .. } = &self.volumes;
-                if let Err(error) = purge(snapshot_dir, log_dir, *retain, self.kept_log) {
-                    warn!("autopurge failed: {error}; trying again later");
-                }
-                self.measure();
+                self.purges.begin(self.volumes.clone(), self.kept_log, space.clone());
             }
 
             let mut state = space.state.lock();
@@ -326,25 +323,5 @@ fn await_disk(backlog: &DiskBacklog) {
     let begun = Instant::now();
     while backlog.bytes() as u64 > MIN_ALLOWANCE && begun.elapsed() < MAX_WAIT / 2 {
         thread::sleep(Duration::from_millis(1));
-    }
-}
-
-/// When the server purges (`autopurge`).
-struct Purges {
-    /// `None` for never.
-    interval: Option<Duration>,
-    due: Instant,
-    /// The newest snapshot and the kept log at the last purge for space. Only a change of these makes more files old.
-    for_space_at: Option<(Zxid, Option<Zxid>)>,
-}
-
-impl Purges {
-    fn is_due(&mut self, is_wanted: bool, needed: (Zxid, Option<Zxid>)) -> bool {
-        let Some(interval) = self.interval else { return false };
-        if self.due <= Instant::now() {
-            self.due = Instant::now() + interval;
-            return true;
-        }
-        is_wanted && self.for_space_at.replace(needed) != Some(needed)
     }
 }

@@ -11,19 +11,20 @@ use std::time::{Duration, Instant};
 use tracing::debug;
 use zebu_protocol::disk::names::Compression;
 
-/// The least time between the starts of two trials.
+/// The least time between the starts of two measurements of the tree.
 const TRIAL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How well the data compresses.
 #[derive(Debug)]
 pub(super) struct SnapshotSizes {
     compression: Compression,
+    is_first: bool,
     /// The newest file with this compression.
     newest: Option<PathBuf>,
-    /// The sizes of that file, or of a later trial.
+    /// The result of the last measurement.
     known: Option<Sizes>,
-    /// The thread that compresses the tree without writing a file.
-    trial: Option<JoinHandle<io::Result<Sizes>>>,
+    /// The thread that reads a file, or compresses the tree without writing one. Either can take seconds.
+    measuring: Option<JoinHandle<io::Result<Sizes>>>,
     tried_at: Option<Instant>,
 }
 
@@ -35,7 +36,7 @@ struct Sizes {
 
 impl SnapshotSizes {
     pub fn new(compression: Compression) -> SnapshotSizes {
-        SnapshotSizes { compression, newest: None, known: None, trial: None, tried_at: None }
+        SnapshotSizes { compression, is_first: true, newest: None, known: None, measuring: None, tried_at: None }
     }
 
     /// `plain` is the size without compression. Data that was added since the last measurement is assumed not to compress.
@@ -46,11 +47,15 @@ impl SnapshotSizes {
 
         // Only the file tells how much it contains. The tree may be newer, or not loaded yet.
         let newest = newest.filter(|(_, kind)| *kind == self.compression).map(|(path, _)| path);
-        if newest != self.newest {
-            self.known = newest.as_ref().and_then(|path| Sizes::of_file(path, self.compression).ok());
-            self.newest = newest;
+        let (is_first, compression) = (std::mem::take(&mut self.is_first), self.compression);
+        match newest.clone().filter(|_| newest != self.newest) {
+            // A server that starts must not refuse writes because of a guess.
+            Some(path) if is_first => self.known = Sizes::of_file(&path, compression).ok(),
+            Some(path) => self.begin(move || Sizes::of_file(&path, compression)),
+            None => {}
         }
-        self.collect_trial();
+        self.newest = newest;
+        self.collect();
 
         match self.known {
             Some(then) if plain >= then.plain => then.on_disk + (plain - then.plain),
@@ -62,22 +67,26 @@ impl SnapshotSizes {
     /// Begins to measure the tree, if more than `tolerated` bytes of it were never measured.
     pub fn refine(&mut self, tree: &SharedTree, plain: u64, tolerated: u64) {
         let unknown = plain.saturating_sub(self.known.map_or(0, |then| then.plain));
-        let is_busy = self.trial.is_some() || self.tried_at.is_some_and(|at| at.elapsed() < TRIAL_INTERVAL);
+        let is_busy = self.measuring.is_some() || self.tried_at.is_some_and(|at| at.elapsed() < TRIAL_INTERVAL);
         if self.compression == Compression::None || unknown <= tolerated || is_busy {
             return;
         }
 
         let (snapshot, compression) = (LiveSnapshot::begin(tree), self.compression);
-        let thread = thread::Builder::new().name("zebu-trial".into());
         self.tried_at = Some(Instant::now());
-        match thread.spawn(move || Sizes::of_tree(snapshot, compression)) {
-            Ok(trial) => self.trial = Some(trial),
+        self.begin(move || Sizes::of_tree(snapshot, compression));
+    }
+
+    /// The result of an earlier measurement that is still under way is dropped.
+    fn begin(&mut self, measure: impl FnOnce() -> io::Result<Sizes> + Send + 'static) {
+        match thread::Builder::new().name("zebu-sizes".into()).spawn(measure) {
+            Ok(thread) => self.measuring = Some(thread),
             Err(error) => debug!("can't start a thread to measure the next snapshot: {error}; trying again"),
         }
     }
 
-    fn collect_trial(&mut self) {
-        match self.trial.take_if(|trial| trial.is_finished()).map(JoinHandle::join) {
+    fn collect(&mut self) {
+        match self.measuring.take_if(|thread| thread.is_finished()).map(JoinHandle::join) {
             Some(Ok(Ok(sizes))) => self.known = Some(sizes),
             Some(Ok(Err(error))) => debug!("can't measure the next snapshot: {error}; trying again"),
             // A panic has already been logged.

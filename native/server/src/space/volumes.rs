@@ -35,7 +35,7 @@ pub fn log_file_limit(log_dir: &Path, configured: u64) -> u64 {
 }
 
 /// The folders of a server, on one disk or on two.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Volumes {
     pub snapshot_dir: PathBuf,
     pub log_dir: PathBuf,
