@@ -51,7 +51,11 @@ impl SnapshotSizes {
         match newest.clone().filter(|_| newest != self.newest) {
             // A server that starts must not refuse writes because of a guess.
             Some(path) if is_first => self.known = Sizes::of_file(&path, compression).ok(),
-            Some(path) => self.begin(move || Sizes::of_file(&path, compression)),
+            Some(path) => {
+                // Until it is read, the file counts as this tree. It may be a leader's, of which nothing else is known.
+                self.known = path.metadata().ok().map(|file| Sizes { on_disk: file.len(), plain });
+                self.begin(move || Sizes::of_file(&path, compression));
+            }
             None => {}
         }
         self.newest = newest;
@@ -144,5 +148,15 @@ mod tests {
                 assert_eq!([next(PLAIN / 2), next(PLAIN), next(PLAIN + 50)], [on_disk / 2, on_disk, on_disk + 50]);
             }
         }
+    }
+
+    #[test]
+    fn a_leaders_snapshot_counts_before_it_is_read() {
+        let dir = tempfile::tempdir().unwrap();
+        let (path, mut sizes) = (dir.path().join("snapshot"), SnapshotSizes::new(Compression::Snappy));
+        sizes.next(None, 400);
+
+        std::fs::write(&path, [0; 50]).unwrap();
+        assert_eq!(sizes.next(Some((path, Compression::Snappy)), 100_000), 50);
     }
 }
