@@ -265,6 +265,18 @@ class Scarcity(EnsembleTest):
 
         wait_for("the estimate falls", lambda: int(ensemble[1].monitored()["zk_next_snapshot_bytes"]) < 6_000_000)
 
+    def test_the_log_keeps_room_to_close_all_sessions(self):
+        ensemble = self.begin([16], **{"snapshot.compression.method": "snappy"}, **AUTOPURGE)
+        clients, name = [ensemble.client() for _ in range(10)], "/" + "x" * 10_000
+        for number in range(2000):
+            with contextlib.suppress(BadArgumentsError):
+                clients[number % 10].create(name, ephemeral=True, sequence=True)
+
+        for client in clients:
+            client.stop()
+        wait_for("the znodes are gone", lambda: ensemble[1].monitored()["zk_ephemerals_count"] == "0")
+        self.assertEqual(ensemble.log_lines("ERROR"), [])
+
     def test_compression_ends_a_shortage(self):
         ensemble = self.begin([64], **AUTOPURGE)
         filler = Filler(ensemble.client(), 100_000, 1)

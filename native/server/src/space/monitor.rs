@@ -15,6 +15,7 @@ use crate::store::purge::purge;
 use crate::store::shared_tree::SharedTree;
 use crate::support::files::{self, FileError};
 use crate::support::memory_limit::usable_memory;
+use std::collections::BTreeSet;
 use std::io;
 use std::num::NonZeroU64;
 use std::sync::Arc;
@@ -24,6 +25,7 @@ use tracing::debug;
 use zebu_live::checkup::Resource;
 use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::tree::Tree;
 
 /// The longest time between two measurements.
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -221,6 +223,7 @@ impl Worker {
             snapshot: self.findings.snapshot_bytes,
             unsynced: self.watched.backlog.bytes() as u64,
             deletes: plain_size.min(znodes * LONG_DELETE),
+            closes: self.watched.tree.read(|state| log_of_closes(&state.tree)),
             kept_log: self.kept_log,
         };
         let disks = self.volumes.measure(needs)?;
@@ -308,6 +311,15 @@ impl Worker {
             (self.watched.wake_owner)();
         }
     }
+}
+
+/// About the bytes that the ephemeral znodes take in the log when their sessions end. Reading all paths would take long.
+fn log_of_closes(tree: &Tree) -> u64 {
+    let of_session = |paths: &BTreeSet<Arc<str>>| {
+        let longer = paths.first().into_iter().chain(paths.last()).map(|path| path.len()).max().unwrap_or(0);
+        paths.len() as u64 * (longer + size_of::<i32>()) as u64
+    };
+    tree.ephemerals().values().map(of_session).sum()
 }
 
 /// How much data fits on the disks and, with `in_memory` more bytes, into the memory.

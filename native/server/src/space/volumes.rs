@@ -54,6 +54,8 @@ pub(super) struct Needs {
     pub unsynced: u64,
     /// The log of deleting all znodes.
     pub deletes: u64,
+    /// The log of closing all sessions, which names their ephemeral znodes.
+    pub closes: u64,
     /// The log after this transaction can't be purged yet.
     pub kept_log: Option<Zxid>,
 }
@@ -103,6 +105,9 @@ impl Volumes {
             kept_log: needs.kept_log,
             ..Disk::default()
         };
+
+        // Sessions end whether there is room or not. A compressed snapshot may be far smaller than their log.
+        disk.free -= (signed(needs.closes) - disk.room_for_deletes()).max(0);
 
         if !disk.is_ample() {
             self.add_files(&mut disk)?;

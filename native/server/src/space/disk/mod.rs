@@ -100,7 +100,7 @@ impl Disk {
     }
 
     /// Deletes are the way out of a shortage, so their log must fit. With room for three snapshots, it can be purged.
-    fn room_for_deletes(&self) -> i64 {
+    pub fn room_for_deletes(&self) -> i64 {
         self.deletes.min(3 * self.snapshot)
     }
 
