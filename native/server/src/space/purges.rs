@@ -4,7 +4,8 @@
 
 use super::Space;
 use super::volumes::Volumes;
-use crate::store::purge::purge;
+use crate::store::purge::{ValidSnapshots, purge_knowing};
+use parking_lot::Mutex;
 use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
@@ -19,11 +20,12 @@ pub(super) struct Purges {
     /// The newest snapshot and the kept log at the last purge for space. Only a change of these makes more files old.
     for_space_at: Option<(Zxid, Option<Zxid>)>,
     running: Option<JoinHandle<()>>,
+    valid: Arc<Mutex<ValidSnapshots>>,
 }
 
 impl Purges {
     pub fn new(interval: Option<Duration>) -> Purges {
-        Purges { interval, due: Instant::now(), for_space_at: None, running: None }
+        Purges { interval, due: Instant::now(), for_space_at: None, running: None, valid: Arc::default() }
     }
 
     /// Whether a purge should begin now. `needed` is the newest snapshot and the kept log.
@@ -40,8 +42,9 @@ impl Purges {
 
     /// Begins a purge that keeps the log after `kept_log`. A measurement follows it.
     pub fn begin(&mut self, volumes: Volumes, kept_log: Option<Zxid>, space: Arc<Space>) {
+        let (Volumes { snapshot_dir, log_dir, retain, .. }, valid) = (volumes, self.valid.clone());
         let work = move || {
-            if let Err(error) = purge(&volumes.snapshot_dir, &volumes.log_dir, volumes.retain, kept_log) {
+            if let Err(error) = purge_knowing(&snapshot_dir, &log_dir, retain, kept_log, &mut valid.lock()) {
                 warn!("autopurge failed: {error}; trying again later");
             }
             space.measure_soon();

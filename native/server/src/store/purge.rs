@@ -3,6 +3,7 @@
 use super::snapshots;
 use crate::platform::file::{SyncExt as _, is_only_user, link_count};
 use crate::support::files::{self, FileError};
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -15,11 +16,34 @@ const FREED_AT_ONCE: u64 = 16 << 20;
 
 type Snapshot = (Zxid, Compression, PathBuf);
 
+/// The snapshots that have seemed valid in earlier purges. Compressed ones would have to be read again each time.
+#[derive(Debug, Default)]
+pub(crate) struct ValidSnapshots(BTreeSet<PathBuf>);
+
+impl ValidSnapshots {
+    fn check(&mut self, path: &Path, compression: Compression) -> bool {
+        let is_known = compression != Compression::None && self.0.contains(path);
+        let is_valid = is_known || snapshots::seems_valid(path, compression);
+        self.0.extend(is_valid.then(|| path.to_owned()));
+        is_valid
+    }
+}
+
 /// The files that may be removed: logs first, each kind in ascending order. The newest `retain` snapshots that seem valid
 /// stay, and every log that may hold a transaction after the oldest of them. Damaged snapshots do not count towards
 /// `retain`.
 pub fn plan(snapshot_dir: &Path, log_dir: &Path, retain: usize) -> Result<Vec<PathBuf>, FileError> {
+    plan_knowing(snapshot_dir, log_dir, retain, &mut ValidSnapshots::default())
+}
+
+fn plan_knowing(
+    snapshot_dir: &Path,
+    log_dir: &Path,
+    retain: usize,
+    valid: &mut ValidSnapshots,
+) -> Result<Vec<PathBuf>, FileError> {
     let (snapshots, logs) = (files::snapshots(snapshot_dir)?, files::logs(log_dir)?);
+    valid.0.retain(|known| snapshots.iter().any(|(.., path)| path == known));
 
     // Decompression takes time, so no more files are checked than needed.
     let (mut counted, mut damaged, mut old) = (Vec::new(), Vec::new(), Vec::new());
@@ -28,7 +52,7 @@ pub fn plan(snapshot_dir: &Path, log_dir: &Path, retain: usize) -> Result<Vec<Pa
         if counted.last() == Some(zxid) {
             continue;
         }
-        if !snapshots::seems_valid(path, *compression) {
+        if !valid.check(path, *compression) {
             damaged.push(snapshot);
             continue;
         }
@@ -73,7 +97,18 @@ fn superseded(damaged: &[&Snapshot], all: &[Snapshot]) -> Vec<PathBuf> {
 
 /// Removes the files of the [`plan`], except the log after `kept_log`.
 pub fn purge(snapshot_dir: &Path, log_dir: &Path, retain: usize, kept_log: Option<Zxid>) -> Result<(), FileError> {
-    let mut old = plan(snapshot_dir, log_dir, retain)?;
+    purge_knowing(snapshot_dir, log_dir, retain, kept_log, &mut ValidSnapshots::default())
+}
+
+/// Like [`purge`], for a server that purges again and again.
+pub(crate) fn purge_knowing(
+    snapshot_dir: &Path,
+    log_dir: &Path,
+    retain: usize,
+    kept_log: Option<Zxid>,
+    valid: &mut ValidSnapshots,
+) -> Result<(), FileError> {
+    let mut old = plan_knowing(snapshot_dir, log_dir, retain, valid)?;
     if let Some(after) = kept_log {
         let logs = files::logs(log_dir)?;
         let needed = &logs[logs.partition_point(|(first, _)| *first <= after).saturating_sub(1)..];
