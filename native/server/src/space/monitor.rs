@@ -54,6 +54,13 @@ const ALLOWANCES_PER_SECOND: u64 = 1000 / MAX_WAIT.as_millis() as u64;
 const MIN_WRITE_RATE: u64 = 2 << 20;
 const MAX_WRITE_RATE: u64 = 256 << 20;
 
+/// During early snapshots, clients need at least so many seconds to use up the headroom of that moment. So they get
+/// slower and slower if the snapshots take long.
+const PACE_SECONDS: u64 = 12;
+
+/// That pace is a multiple of this, in bytes per second.
+const PACE_STEP: u64 = 1 << 20;
+
 /// About the memory that a znode needs in addition to its size in a snapshot.
 const ZNODE_OVERHEAD: u64 = 128;
 
@@ -191,6 +198,7 @@ impl Worker {
         let parts = if self.findings.advice == SnapshotAdvice::Now { PACED_HEADROOM_PARTS } else { HEADROOM_PARTS };
         let allowance = MIN_ALLOWANCE.max(headroom / parts);
         self.limit_leader(&disks, allowance);
+        self.findings.pace = pace(&disks, on_disk);
         self.publish(&before, taken + allowance);
 
         self.warn(&disks, resident, limit);
@@ -311,6 +319,11 @@ impl Worker {
             (self.watched.wake_owner)();
         }
     }
+}
+
+fn pace(disks: &[Measured], headroom: u64) -> Option<NonZeroU64> {
+    let rate = (headroom / PACE_SECONDS).max(1).next_multiple_of(PACE_STEP);
+    NonZeroU64::new(rate).filter(|_| volumes::advice(disks) == SnapshotAdvice::Now)
 }
 
 /// About the bytes that the ephemeral znodes take in the log when their sessions end. Reading all paths would take long.

@@ -122,7 +122,7 @@ impl Admission {
 
         let data = || outputs.context.tree.read(|state| state.tree.snapshot_size()) + self.growth.bytes();
         let Report { shortage: in_force, write_rate, .. } =
-            self.reports.exchange(own, data, peer, outputs.quorum.as_ref());
+            self.reports.exchange(own, self.findings.pace, data, peer, outputs.quorum.as_ref());
         outputs.context.disk.write_rate.set(write_rate);
 
         if std::mem::replace(&mut self.in_force, in_force) != in_force {
@@ -134,7 +134,8 @@ impl Admission {
     fn write_rate(&self) -> Option<NonZeroU64> {
         let must_catch_up = self.is_behind && self.findings.advice == SnapshotAdvice::Now;
         let parts = if must_catch_up { CATCH_UP_PARTS } else { 1 };
-        self.findings.write_rate.and_then(|rate| NonZeroU64::new(rate.get() / parts))
+        let rate = self.findings.write_rate.and_then(|rate| NonZeroU64::new(rate.get() / parts));
+        rate.into_iter().chain(self.findings.pace).min()
     }
 }
 

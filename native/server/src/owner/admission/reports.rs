@@ -70,15 +70,16 @@ impl Reports {
     }
 
     /// Sends what has changed. Returns the limits that hold for this server's clients. `data` returns the size that its
-    /// tree will have after the writes in flight.
+    /// tree will have after the writes in flight. `pace` is what its own early snapshots allow.
     pub fn exchange(
         &mut self,
         own: Report,
+        pace: Option<NonZeroU64>,
         data: impl Fn() -> u64,
         peer: &Peer,
         quorum: Option<&Quorum<OwnerRequest>>,
     ) -> Report {
-        let alone = Report { shortage: own.shortage, ..Report::default() };
+        let alone = Report { shortage: own.shortage, capacity: None, write_rate: pace };
         let Some(quorum) = quorum else { return alone };
 
         let sync_rate = quorum.log_needed_after().and(Some(SYNC_RATE));
@@ -97,7 +98,8 @@ impl Reports {
         let shortage = others.filter(counts).max().max(own.shortage);
 
         let voters = open.iter().filter(|(_, server)| peer.members().is_voter(**server));
-        let write_rate = voters.filter_map(|(conn, _)| self.received.get(conn)?.write_rate).chain(sync_rate).min();
+        let rates = voters.filter_map(|(conn, _)| self.received.get(conn)?.write_rate);
+        let write_rate = rates.chain(sync_rate).chain(pace).min();
         let in_force = Report { shortage, capacity: None, write_rate };
 
         let news = if matches!(peer.role(), Role::Leading(_)) { in_force } else { own };
