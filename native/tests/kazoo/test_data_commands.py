@@ -99,6 +99,14 @@ class DataCommands(EnsembleTest):
         self.assertFalse((self.logs / "version-2/log.100000001").exists())
         self.assertEqual(zebu("data", "verify", self.config).returncode, 0)
 
+    def test_copies_with_a_date_do_not_count_as_the_newest_snapshots(self):
+        oldest = min(self.data.glob("version-2/snapshot.*"))
+        for day in range(1, KEPT + 1):
+            shutil.copy(oldest, oldest.with_name(f"snapshot.2027010{day}1200"))
+
+        self.assertEqual(zebu("purge", self.config).returncode, 0)
+        self.assertEqual(len(list(self.data.glob("version-2/snapshot.*"))), 2 * KEPT)
+
     def test_removing_replaced_data_removes_nothing_else(self):
         replaced = [folder / "version-2/replaced-by.1" for folder in (self.data, self.logs)]
         renamed = [self.data / f"version-2/replaced-by.{end}" for end in ("1.keep", "1.2027", "notes")]

@@ -1,6 +1,6 @@
 //! Removes old snapshots and logs (`autopurge`).
 
-use super::snapshots;
+use super::{epochs, snapshots};
 use crate::platform::file::{SyncExt as _, is_only_user, link_count};
 use crate::support::files::{self, FileError};
 use std::collections::BTreeSet;
@@ -42,7 +42,7 @@ fn plan_knowing(
     retain: usize,
     valid: &mut ValidSnapshots,
 ) -> Result<Vec<PathBuf>, FileError> {
-    let (snapshots, logs) = (files::snapshots(snapshot_dir)?, files::logs(log_dir)?);
+    let (snapshots, logs) = (own_snapshots(snapshot_dir)?, files::logs(log_dir)?);
     valid.0.retain(|known| snapshots.iter().any(|(.., path)| path == known));
 
     // Decompression takes time, so no more files are checked than needed.
@@ -72,6 +72,15 @@ fn plan_knowing(
 
     old.extend(superseded(&damaged, &snapshots));
     Ok(old)
+}
+
+/// A copy with a date in its name can look like a snapshot of a much later epoch. All real files would seem old beside it.
+fn own_snapshots(dir: &Path) -> Result<Vec<Snapshot>, FileError> {
+    // A start reports a file that can't be read.
+    let accepted = epochs::read(dir, epochs::ACCEPTED).ok().flatten();
+    let mut snapshots = files::snapshots(dir)?;
+    snapshots.retain(|(zxid, ..)| accepted.is_none_or(|accepted| zxid.epoch() <= accepted));
+    Ok(snapshots)
 }
 
 /// The files that a start from the snapshot at `oldest_kept` doesn't need.
