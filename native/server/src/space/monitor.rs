@@ -54,8 +54,8 @@ const ALLOWANCES_PER_SECOND: u64 = 1000 / MAX_WAIT.as_millis() as u64;
 const MIN_WRITE_RATE: u64 = 2 << 20;
 const MAX_WRITE_RATE: u64 = 256 << 20;
 
-/// During early snapshots, clients need at least so many seconds to use up the headroom of that moment. So they get
-/// slower and slower if the snapshots take long.
+/// While a server makes room, clients need at least so many seconds to use up the headroom of that moment. So they get
+/// slower and slower if that takes long.
 const PACE_SECONDS: u64 = 12;
 
 /// That pace is a multiple of this, in bytes per second.
@@ -198,7 +198,7 @@ impl Worker {
         let parts = if self.findings.advice == SnapshotAdvice::Now { PACED_HEADROOM_PARTS } else { HEADROOM_PARTS };
         let allowance = MIN_ALLOWANCE.max(headroom / parts);
         self.limit_leader(&disks, allowance);
-        self.findings.pace = pace(&disks, on_disk);
+        self.findings.pace = pace(on_disk).filter(|_| self.is_making_room(&disks));
         self.publish(&before, taken + allowance);
 
         self.warn(&disks, resident, limit);
@@ -245,10 +245,16 @@ impl Worker {
 
     fn disk_restriction(&self, disks: &[Measured]) -> Option<Restriction> {
         // Writes that go on too soon could take the room of the snapshots that end the shortage.
-        let is_making_room = disks.iter().any(|one| one.outlook.advice == SnapshotAdvice::Now);
-        let held = if is_making_room && self.volumes.purges { self.findings.disk } else { None };
+        let is_snapshot_due = disks.iter().any(|one| one.outlook.advice == SnapshotAdvice::Now);
+        let held = if is_snapshot_due && self.volumes.purges { self.findings.disk } else { None };
 
         disks.iter().filter_map(|one| one.outlook.restriction).max().max(held)
+    }
+
+    /// Whether an early snapshot or a purge is about to free space.
+    fn is_making_room(&self, disks: &[Measured]) -> bool {
+        let frees_space = |one: &Measured| one.outlook.advice == SnapshotAdvice::Now || one.outlook.wants_purge;
+        self.volumes.purges && disks.iter().any(frees_space)
     }
 
     /// A guess at the size of a compressed snapshot must not make the server refuse writes.
@@ -321,9 +327,8 @@ impl Worker {
     }
 }
 
-fn pace(disks: &[Measured], headroom: u64) -> Option<NonZeroU64> {
-    let rate = (headroom / PACE_SECONDS).max(1).next_multiple_of(PACE_STEP);
-    NonZeroU64::new(rate).filter(|_| volumes::advice(disks) == SnapshotAdvice::Now)
+fn pace(headroom: u64) -> Option<NonZeroU64> {
+    NonZeroU64::new((headroom / PACE_SECONDS).max(1).next_multiple_of(PACE_STEP))
 }
 
 /// About the bytes that the ephemeral znodes take in the log when their sessions end. Reading all paths would take long.
