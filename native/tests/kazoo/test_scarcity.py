@@ -277,6 +277,16 @@ class Scarcity(EnsembleTest):
         wait_for("the znodes are gone", lambda: ensemble[1].monitored()["zk_ephemerals_count"] == "0")
         self.assertEqual(ensemble.log_lines("ERROR"), [])
 
+    def test_a_restart_refuses_nothing_if_the_log_has_data_that_compresses(self):
+        ensemble = self.begin([256], **{"snapshot.compression.method": "gz"}, **AUTOPURGE)
+        filler = Filler(ensemble.client(), 500_000, 1)
+        filler.value = bytes(500_000)
+        for _ in range(250):
+            filler.await_room()
+        ensemble[1].stop()
+
+        self.assertFalse(Filler(ensemble.start().client(), 100, 1, name="again").write_some())
+
     def test_compression_ends_a_shortage(self):
         ensemble = self.begin([64], **AUTOPURGE)
         filler = Filler(ensemble.client(), 100_000, 1)

@@ -176,14 +176,10 @@ impl Worker {
             self.watched.tree.read(|state| (state.tree.snapshot_size(), state.tree.len() as u64));
         let data = plain_size + znodes * ZNODE_OVERHEAD;
         // The health check reports a disk that can't be read, and the log's next write ends the server.
-        let disks = self.measure_disks(plain_size, znodes);
+        let disks = self.measure_disks(plain_size, znodes, is_serving);
         let disks = disks.inspect_err(|error| debug!("{error}; assuming that there is room")).unwrap_or_default();
         let (resident, limit) = (resident_bytes().unwrap_or(0) as u64, usable_memory() as u64);
         let memory = self.memory.outlook(resident, limit, is_serving.then_some(data));
-
-        if is_serving {
-            self.refine_snapshot_size(&disks, plain_size);
-        }
 
         self.findings.disk = self.disk_restriction(&disks);
         self.findings.is_memory_short = memory.is_short;
@@ -220,7 +216,15 @@ impl Worker {
         taken
     }
 
-    fn measure_disks(&mut self, plain_size: u64, znodes: u64) -> Result<Vec<Measured>, FileError> {
+    fn measure_disks(&mut self, plain_size: u64, znodes: u64, is_serving: bool) -> Result<Vec<Measured>, FileError> {
+        let disks = self.measure_with_estimate(plain_size, znodes)?;
+        if is_serving && self.refine_snapshot_size(&disks, plain_size) {
+            return self.measure_with_estimate(plain_size, znodes);
+        }
+        Ok(disks)
+    }
+
+    fn measure_with_estimate(&mut self, plain_size: u64, znodes: u64) -> Result<Vec<Measured>, FileError> {
         let newest = files::snapshots(&self.volumes.snapshot_dir)?.pop();
         self.findings.after_snapshot = newest.as_ref().map_or(Zxid::ZERO, |(zxid, ..)| *zxid);
         self.findings.snapshot_bytes =
@@ -257,12 +261,15 @@ impl Worker {
         self.volumes.purges && disks.iter().any(frees_space)
     }
 
-    /// A guess at the size of a compressed snapshot must not make the server refuse writes.
-    fn refine_snapshot_size(&mut self, disks: &[Measured], plain_size: u64) {
-        let Some(Measured { disk, outlook, .. }) = disks.first().filter(|one| !one.disk.is_ample()) else { return };
+    /// A guess at the size of a compressed snapshot must not make the server refuse writes. Returns whether a
+    /// measurement has begun.
+    fn refine_snapshot_size(&mut self, disks: &[Measured], plain_size: u64) -> bool {
+        let Some(Measured { disk, outlook, .. }) = disks.first().filter(|one| !one.disk.is_ample()) else {
+            return false;
+        };
 
         let tolerated = if outlook.restriction.is_some() { disk.reserve / 2 } else { disk.reserve.max(disk.free / 8) };
-        self.sizes.refine(&self.watched.tree, plain_size, tolerated.unsigned_abs());
+        self.sizes.refine(&self.watched.tree, plain_size, tolerated.unsigned_abs())
     }
 
     fn advice(&mut self, disks: &[Measured], data: u64) -> SnapshotAdvice {

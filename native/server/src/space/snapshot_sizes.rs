@@ -68,17 +68,23 @@ impl SnapshotSizes {
         }
     }
 
-    /// Begins to measure the tree, if more than `tolerated` bytes of it were never measured.
-    pub fn refine(&mut self, tree: &SharedTree, plain: u64, tolerated: u64) {
+    /// Begins to measure the tree, if more than `tolerated` bytes of it were never measured. Returns whether it has.
+    pub fn refine(&mut self, tree: &SharedTree, plain: u64, tolerated: u64) -> bool {
         let unknown = plain.saturating_sub(self.known.map_or(0, |then| then.plain));
         let is_busy = self.measuring.is_some() || self.tried_at.is_some_and(|at| at.elapsed() < TRIAL_INTERVAL);
         if self.compression == Compression::None || unknown <= tolerated || is_busy {
-            return;
+            return false;
+        }
+
+        // After a restart, all that the log has added is unknown again. The disk has held it so far.
+        if self.tried_at.is_none() {
+            self.known = self.known.map(|then| Sizes { plain, ..then });
         }
 
         let (snapshot, compression) = (LiveSnapshot::begin(tree), self.compression);
         self.tried_at = Some(Instant::now());
         self.begin(move || Sizes::of_tree(snapshot, compression));
+        true
     }
 
     /// The result of an earlier measurement that is still under way is dropped.
@@ -92,7 +98,10 @@ impl SnapshotSizes {
     fn collect(&mut self) {
         match self.measuring.take_if(|thread| thread.is_finished()).map(JoinHandle::join) {
             Some(Ok(Ok(sizes))) => self.known = Some(sizes),
-            Some(Ok(Err(error))) => debug!("can't measure the next snapshot: {error}; trying again"),
+            Some(Ok(Err(error))) => {
+                debug!("can't measure the next snapshot: {error}; trying again");
+                self.known = None;
+            }
             // A panic has already been logged.
             Some(Err(_)) | None => {}
         }
