@@ -285,7 +285,9 @@ class Scarcity(EnsembleTest):
             filler.await_room()
         ensemble[1].stop()
 
-        self.assertFalse(Filler(ensemble.start().client(), 100, 1, name="again").write_some())
+        refusals = ensemble.log_lines("refusing")
+        ensemble.start().client().create("/again")
+        self.assertEqual(ensemble.log_lines("refusing"), refusals)
 
     def test_compression_ends_a_shortage(self):
         ensemble = self.begin([64], **AUTOPURGE)

@@ -94,7 +94,7 @@ impl SnapshotSchedule {
 
     /// Two snapshots of one zxid count as one for a purge. So an idle server asks for a transaction first.
     fn is_early_one_due(&mut self, context: &ServerContext, findings: &Findings) -> bool {
-        if findings.advice != SnapshotAdvice::Now {
+        if findings.advice != SnapshotAdvice::Now || findings.is_purging {
             return false;
         }
         let (last, _) = context.last_snapshot.get();

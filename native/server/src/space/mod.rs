@@ -46,6 +46,8 @@ pub struct Findings {
     pub is_memory_high: bool,
     /// What to do about the next snapshot.
     pub advice: SnapshotAdvice,
+    /// Whether a purge runs. The advice counts on the room that it frees.
+    pub is_purging: bool,
     /// The snapshot that was the newest one for this advice.
     pub after_snapshot: Zxid,
     /// How much data this server can take. `None` if that is far away.

@@ -146,10 +146,7 @@ impl Worker {
     fn run(mut self) {
         let space = self.watched.space.clone();
         loop {
-            let wants_purge = self.measure();
-            if self.purges.is_due(wants_purge, (self.findings.after_snapshot, self.kept_log)) {
-                self.purges.begin(self.volumes.clone(), self.kept_log, space.clone());
-            }
+            self.measure();
 
             let mut state = space.state.lock();
             let pause = if self.findings.shortage().is_some() { SHORT_INTERVAL } else { INTERVAL };
@@ -161,8 +158,8 @@ impl Worker {
         }
     }
 
-    /// Publishes new findings. Returns whether a purge would help.
-    fn measure(&mut self) -> bool {
+    /// Publishes new findings.
+    fn measure(&mut self) {
         let taken = self.begin_measurement();
         let before = self.findings;
         self.findings.number += 1;
@@ -195,10 +192,18 @@ impl Worker {
         let allowance = MIN_ALLOWANCE.max(headroom / parts);
         self.limit_leader(&disks, allowance);
         self.findings.pace = pace(on_disk).filter(|_| self.is_making_room(&disks));
+        self.purge_if_due(&disks);
         self.publish(&before, taken + allowance);
 
         self.warn(&disks, resident, limit);
-        disks.iter().any(|Measured { outlook, .. }| outlook.wants_purge)
+    }
+
+    fn purge_if_due(&mut self, disks: &[Measured]) {
+        let is_wanted = disks.iter().any(|one| one.outlook.wants_purge);
+        if self.purges.is_due(is_wanted, (self.findings.after_snapshot, self.kept_log)) {
+            self.purges.begin(self.volumes.clone(), self.kept_log, self.watched.space.clone());
+        }
+        self.findings.is_purging = self.purges.is_running();
     }
 
     /// Returns the bytes of all writes that the measurement will include.

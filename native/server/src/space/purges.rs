@@ -7,7 +7,7 @@ use super::volumes::Volumes;
 use crate::store::purge::{ValidSnapshots, purge_knowing};
 use parking_lot::Mutex;
 use std::sync::Arc;
-use std::thread::{self, JoinHandle};
+use std::thread;
 use std::time::{Duration, Instant};
 use tracing::warn;
 use zebu_protocol::id::Zxid;
@@ -19,19 +19,22 @@ pub(super) struct Purges {
     due: Instant,
     /// The newest snapshot and the kept log at the last purge for space. Only a change of these makes more files old.
     for_space_at: Option<(Zxid, Option<Zxid>)>,
-    running: Option<JoinHandle<()>>,
+    /// The thread of a running purge shares this.
     valid: Arc<Mutex<ValidSnapshots>>,
 }
 
 impl Purges {
     pub fn new(interval: Option<Duration>) -> Purges {
-        Purges { interval, due: Instant::now(), for_space_at: None, running: None, valid: Arc::default() }
+        Purges { interval, due: Instant::now(), for_space_at: None, valid: Arc::default() }
+    }
+
+    pub fn is_running(&self) -> bool {
+        Arc::strong_count(&self.valid) > 1
     }
 
     /// Whether a purge should begin now. `needed` is the newest snapshot and the kept log.
     pub fn is_due(&mut self, is_wanted: bool, needed: (Zxid, Option<Zxid>)) -> bool {
-        let is_idle = self.running.as_ref().is_none_or(JoinHandle::is_finished);
-        let Some(interval) = self.interval.filter(|_| is_idle) else { return false };
+        let Some(interval) = self.interval.filter(|_| !self.is_running()) else { return false };
 
         if self.due <= Instant::now() {
             self.due = Instant::now() + interval;
@@ -41,18 +44,18 @@ impl Purges {
     }
 
     /// Begins a purge that keeps the log after `kept_log`. A measurement follows it.
-    pub fn begin(&mut self, volumes: Volumes, kept_log: Option<Zxid>, space: Arc<Space>) {
+    pub fn begin(&self, volumes: Volumes, kept_log: Option<Zxid>, space: Arc<Space>) {
         let (Volumes { snapshot_dir, log_dir, retain, .. }, valid) = (volumes, self.valid.clone());
         let work = move || {
             if let Err(error) = purge_knowing(&snapshot_dir, &log_dir, retain, kept_log, &mut valid.lock()) {
                 warn!("autopurge failed: {error}; trying again later");
             }
+            drop(valid);
             space.measure_soon();
         };
 
-        match thread::Builder::new().name("zebu-purge".into()).spawn(work) {
-            Ok(thread) => self.running = Some(thread),
-            Err(error) => warn!("autopurge failed: can't start a thread: {error}; trying again later"),
+        if let Err(error) = thread::Builder::new().name("zebu-purge".into()).spawn(work) {
+            warn!("autopurge failed: can't start a thread: {error}; trying again later");
         }
     }
 }
