@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import random
+import shutil
 import signal
 
 from command_line import zebu
@@ -278,16 +279,20 @@ class Scarcity(EnsembleTest):
         self.assertEqual(ensemble.log_lines("ERROR"), [])
 
     def test_a_restart_refuses_nothing_if_the_log_has_data_that_compresses(self):
-        ensemble = self.begin([256], **{"snapshot.compression.method": "gz"}, **AUTOPURGE)
+        ensemble = self.begin([None], **{"snapshot.compression.method": "gz"}, **AUTOPURGE)
         filler = Filler(ensemble.client(), 500_000, 1)
         filler.value = bytes(500_000)
-        for _ in range(250):
-            filler.await_room()
+        for _ in range(120):
+            filler.write_some()
         ensemble[1].stop()
 
-        refusals = ensemble.log_lines("refusing")
+        # On a small disk, an early snapshot would have measured the data.
+        folder = ensemble[1].folder / "version-2"
+        files = folder.rename(folder.with_name("large-disk"))
+        mount_disk(self, folder, 128)
+        shutil.copytree(files, folder, dirs_exist_ok=True)
         ensemble.start().client().create("/again")
-        self.assertEqual(ensemble.log_lines("refusing"), refusals)
+        self.assertEqual(ensemble.log_lines("refusing"), [])
 
     def test_compression_ends_a_shortage(self):
         ensemble = self.begin([64], **AUTOPURGE)

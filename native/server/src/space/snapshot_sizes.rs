@@ -78,7 +78,7 @@ impl SnapshotSizes {
 
         // After a restart, all that the log has added is unknown again. The disk has held it so far.
         if self.tried_at.is_none() {
-            self.known = self.known.map(|then| Sizes { plain, ..then });
+            self.known = Some(Sizes { on_disk: self.known.map_or(1, |then| then.on_disk), plain });
         }
 
         let (snapshot, compression) = (LiveSnapshot::begin(tree), self.compression);
