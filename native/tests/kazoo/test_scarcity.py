@@ -361,6 +361,34 @@ class Scarcity(EnsembleTest):
         wait_for("writes go on", lambda: not is_refusing(server))
         client.set("/state", value)
 
+    def test_writes_that_change_nothing_leave_the_room_for_deletes(self):
+        server, client = self.begin([32], **AUTOPURGE)[1], self.ensemble.client()
+        filler = Filler(client, 100_000, 1)
+        filler.fill()
+        with contextlib.suppress(BadArgumentsError):
+            while True:
+                client.set(filler.created[0], filler.value[:4000])
+
+        def check():
+            transaction = client.transaction()
+            transaction.check("/fill", -1)
+            return transaction.commit()
+
+        before = server.zxid()
+        for refused in [
+            check,
+            lambda: client.create("/fill"),
+            lambda: client.delete("/missing"),
+            lambda: client.delete(filler.created[1], version=9),
+            lambda: client.set(filler.created[1], b"", version=9),
+            lambda: client.set_acls("/fill", client.get_acls("/fill")[0]),
+        ]:
+            self.assertRaises(BadArgumentsError, refused)
+        self.assertEqual(server.zxid(), before)
+
+        client.set_acls("/fill", [make_acl("ip", "127.0.0.1", all=True)])
+        client.delete(filler.created[1])
+
     def test_only_growth_is_refused_and_refusals_are_not_logged(self):
         server = self.begin([40], **AUTOPURGE)[1]
         client = self.ensemble.client()

@@ -13,7 +13,8 @@ pub enum Restriction {
     Growth = 1,
     /// Also large updates.
     LargeUpdates = 2,
-    /// All updates that don't make the data shorter. The rest of the disk is needed for snapshots or deletes.
+    /// All updates that don't make the data shorter, and writes that change nothing. The rest of the disk is needed for
+    /// snapshots or deletes.
     Updates = 3,
     /// Also deletes. The log is using up its reserve, and no snapshot fits.
     AllWrites = 4,

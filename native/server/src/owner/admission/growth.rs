@@ -13,7 +13,9 @@ const SMALL_ACL: usize = 256;
 
 /// Whether a client's write is forbidden. The core refuses one that can't be decoded.
 pub(super) fn forbids_request(restriction: Restriction, tree: &Tree, op: OpCode, body: &Bytes) -> bool {
-    Request::decode(op, body.clone()).is_ok_and(|request| Rule { restriction, tree }.forbids(&request))
+    let (rule, is_log_short) = (Rule { restriction, tree }, restriction >= Restriction::Updates);
+    let is_forbidden = |request| rule.forbids(&request) || (is_log_short && rule.changes_nothing(&request));
+    Request::decode(op, body.clone()).is_ok_and(is_forbidden)
 }
 
 /// Whether a leader has proposed such a write.
@@ -63,6 +65,23 @@ impl Rule<'_> {
             | Request::Sasl { .. }
             | Request::WhoAmI
             | Request::Ping => false,
+        }
+    }
+
+    /// Such a write is logged all the same, also if it fails. A client that repeats it would take the room for deletes.
+    fn changes_nothing(&self, request: &Request) -> bool {
+        let misses = |path: &str, version: i32| {
+            self.tree.get(path).is_none_or(|node| version != -1 && version != node.stat().version)
+        };
+        match request {
+            Request::Check { .. } => true,
+            Request::Create { path, .. } | Request::CreateTtl { path, .. } => self.tree.exists(path),
+            Request::Delete { path, version } | Request::SetData { path, version, .. } => misses(path, *version),
+            Request::SetAcl { path, acl, .. } => {
+                self.tree.get(path).is_none_or(|node| *self.tree.acls().list(node.acl_key()) == **acl)
+            }
+            Request::Multi { ops } => ops.iter().all(|op| self.changes_nothing(op)),
+            _ => false,
         }
     }
 
