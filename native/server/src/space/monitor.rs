@@ -165,6 +165,7 @@ impl Worker {
         self.findings.number += 1;
 
         let is_serving = (self.watched.is_serving)();
+        let is_start = is_serving && self.first_served.is_none();
         if is_serving && self.first_served.get_or_insert_with(Instant::now).elapsed() >= SETTLING {
             self.memory.settle();
         }
@@ -173,7 +174,7 @@ impl Worker {
             self.watched.tree.read(|state| (state.tree.snapshot_size(), state.tree.len() as u64));
         let data = plain_size + znodes * ZNODE_OVERHEAD;
         // The health check reports a disk that can't be read, and the log's next write ends the server.
-        let disks = self.measure_disks(plain_size, znodes, is_serving);
+        let disks = self.measure_disks(plain_size, znodes, is_serving, is_start);
         let disks = disks.inspect_err(|error| debug!("{error}; assuming that there is room")).unwrap_or_default();
         let (resident, limit) = (resident_bytes().unwrap_or(0) as u64, usable_memory() as u64);
         let memory = self.memory.outlook(resident, limit, is_serving.then_some(data));
@@ -191,7 +192,7 @@ impl Worker {
         let parts = if self.findings.advice == SnapshotAdvice::Now { PACED_HEADROOM_PARTS } else { HEADROOM_PARTS };
         let allowance = MIN_ALLOWANCE.max(headroom / parts);
         self.limit_leader(&disks, allowance);
-        self.findings.pace = pace(on_disk).filter(|_| self.is_making_room(&disks));
+        self.findings.pace = pace(on_disk).filter(|_| self.is_making_room(&disks) || self.sizes.is_assumed());
         self.purge_if_due(&disks);
         self.publish(&before, taken + allowance);
 
@@ -221,9 +222,19 @@ impl Worker {
         taken
     }
 
-    fn measure_disks(&mut self, plain_size: u64, znodes: u64, is_serving: bool) -> Result<Vec<Measured>, FileError> {
+    fn measure_disks(
+        &mut self,
+        plain_size: u64,
+        znodes: u64,
+        is_serving: bool,
+        is_start: bool,
+    ) -> Result<Vec<Measured>, FileError> {
         let disks = self.measure_with_estimate(plain_size, znodes)?;
-        if is_serving && self.refine_snapshot_size(&disks, plain_size) {
+        let has_begun = is_serving && self.refine_snapshot_size(&disks, plain_size);
+
+        // After a restart, all that the log has added is unknown again. The disk has held it so far.
+        if has_begun && is_start {
+            self.sizes.assume_no_growth(plain_size);
             return self.measure_with_estimate(plain_size, znodes);
         }
         Ok(disks)

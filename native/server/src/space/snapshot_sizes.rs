@@ -26,6 +26,7 @@ pub(super) struct SnapshotSizes {
     /// The thread that reads a file, or compresses the tree without writing one. Either can take seconds.
     measuring: Option<JoinHandle<io::Result<Sizes>>>,
     tried_at: Option<Instant>,
+    is_assumed: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -36,7 +37,15 @@ struct Sizes {
 
 impl SnapshotSizes {
     pub fn new(compression: Compression) -> SnapshotSizes {
-        SnapshotSizes { compression, is_first: true, newest: None, known: None, measuring: None, tried_at: None }
+        SnapshotSizes {
+            compression,
+            is_first: true,
+            newest: None,
+            known: None,
+            measuring: None,
+            tried_at: None,
+            is_assumed: false,
+        }
     }
 
     /// `plain` is the size without compression. Data that was added since the last measurement is assumed not to compress.
@@ -60,6 +69,7 @@ impl SnapshotSizes {
         }
         self.newest = newest;
         self.collect();
+        self.is_assumed &= self.measuring.is_some();
 
         match self.known {
             Some(then) if plain >= then.plain => then.on_disk + (plain - then.plain),
@@ -76,15 +86,21 @@ impl SnapshotSizes {
             return false;
         }
 
-        // After a restart, all that the log has added is unknown again. The disk has held it so far.
-        if self.tried_at.is_none() {
-            self.known = Some(Sizes { on_disk: self.known.map_or(1, |then| then.on_disk), plain });
-        }
-
         let (snapshot, compression) = (LiveSnapshot::begin(tree), self.compression);
         self.tried_at = Some(Instant::now());
         self.begin(move || Sizes::of_tree(snapshot, compression));
         true
+    }
+
+    /// Assumes that the tree takes no more room than the last snapshot, until the measurement has ended.
+    pub fn assume_no_growth(&mut self, plain: u64) {
+        self.known = Some(Sizes { on_disk: self.known.map_or(1, |then| then.on_disk), plain });
+        self.is_assumed = true;
+    }
+
+    /// Whether the prediction rests on that assumption, and so may be far too low.
+    pub fn is_assumed(&self) -> bool {
+        self.is_assumed
     }
 
     /// The result of an earlier measurement that is still under way is dropped.
