@@ -243,8 +243,10 @@ impl Worker {
     fn measure_with_estimate(&mut self, plain_size: u64, znodes: u64) -> Result<Vec<Measured>, FileError> {
         let newest = files::snapshots(&self.volumes.snapshot_dir)?.pop();
         self.findings.after_snapshot = newest.as_ref().map_or(Zxid::ZERO, |(zxid, ..)| *zxid);
-        self.findings.snapshot_bytes =
-            self.sizes.next(newest.map(|(_, compression, path)| (path, compression)), plain_size);
+
+        // A tree that is still being loaded can't be measured yet.
+        let next = self.sizes.next(newest.map(|(_, compression, path)| (path, compression)), plain_size);
+        self.findings.snapshot_bytes = self.sizes.last().filter(|_| self.first_served.is_none()).unwrap_or(next);
 
         self.kept_log = self.watched.space.state.lock().kept_log;
         let needs = Needs {

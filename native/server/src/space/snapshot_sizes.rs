@@ -92,9 +92,14 @@ impl SnapshotSizes {
         true
     }
 
+    /// The compressed size that was last measured. `None` without compression.
+    pub fn last(&self) -> Option<u64> {
+        (self.compression != Compression::None).then(|| self.known.map_or(1, |then| then.on_disk))
+    }
+
     /// Assumes that the tree takes no more room than the last snapshot, until the measurement has ended.
     pub fn assume_no_growth(&mut self, plain: u64) {
-        self.known = Some(Sizes { on_disk: self.known.map_or(1, |then| then.on_disk), plain });
+        self.known = self.last().map(|on_disk| Sizes { on_disk, plain });
         self.is_assumed = true;
     }
 
