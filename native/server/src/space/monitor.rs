@@ -192,7 +192,8 @@ impl Worker {
         let parts = if self.findings.advice == SnapshotAdvice::Now { PACED_HEADROOM_PARTS } else { HEADROOM_PARTS };
         let allowance = MIN_ALLOWANCE.max(headroom / parts);
         self.limit_leader(&disks, allowance);
-        self.findings.pace = pace(on_disk).filter(|_| self.is_making_room(&disks) || self.sizes.is_assumed());
+        let needs_time = self.is_making_room(&disks) || self.sizes.is_assumed();
+        self.findings.pace = if needs_time { pace(on_disk) } else { None };
         self.purge_if_due(&disks);
         self.publish(&before, taken + allowance);
 
@@ -246,7 +247,8 @@ impl Worker {
 
         // A tree that is still being loaded can't be measured yet.
         let next = self.sizes.next(newest.map(|(_, compression, path)| (path, compression)), plain_size);
-        self.findings.snapshot_bytes = self.sizes.last().filter(|_| self.first_served.is_none()).unwrap_or(next);
+        self.findings.snapshot_bytes =
+            if self.first_served.is_some() { next } else { self.sizes.last().unwrap_or(next) };
 
         self.kept_log = self.watched.space.state.lock().kept_log;
         let needs = Needs {

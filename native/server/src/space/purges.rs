@@ -34,7 +34,10 @@ impl Purges {
 
     /// Whether a purge should begin now. `needed` is the newest snapshot and the kept log.
     pub fn is_due(&mut self, is_wanted: bool, needed: (Zxid, Option<Zxid>)) -> bool {
-        let Some(interval) = self.interval.filter(|_| !self.is_running()) else { return false };
+        let Some(interval) = self.interval else { return false };
+        if self.is_running() {
+            return false;
+        }
 
         if self.due <= Instant::now() {
             self.due = Instant::now() + interval;

@@ -57,7 +57,8 @@ impl SnapshotSizes {
         // Only the file tells how much it contains. The tree may be newer, or not loaded yet.
         let newest = newest.filter(|(_, kind)| *kind == self.compression).map(|(path, _)| path);
         let (is_first, compression) = (std::mem::take(&mut self.is_first), self.compression);
-        match newest.clone().filter(|_| newest != self.newest) {
+        let new_file = if newest == self.newest { None } else { newest.clone() };
+        match new_file {
             // A server that starts must not refuse writes because of a guess.
             Some(path) if is_first => self.known = Sizes::of_file(&path, compression).ok(),
             Some(path) => {
