@@ -162,6 +162,21 @@ class Scarcity(EnsembleTest):
         for server in ensemble.servers.values():
             self.assertLess(peak_kib(server), limit_kib)
 
+    def test_what_stays_from_batches_of_many_sizes_does_not_fill_the_memory(self):
+        limit_kib = 256 << 10
+        server = self.begin([None], memoryLimitInKb=limit_kib, forceSync="no", snapCount=1_000_000)[1]
+        client = self.ensemble.client()
+        for size in 12_000, 16_000, 20_000, 28_000, 40_000, 48_000, 64_000, 80_000, 120_000, 160_000:
+            filler = Filler(client, size, 3_000_000 // size, name=f"{size}-")
+            self.assertFalse(any(filler.write_some() for _ in range(10)), f"refused with values of {size} bytes")
+            for request in [client.delete_async(path) for number, path in enumerate(filler.created) if number % 10]:
+                request.get(timeout=PATIENCE)
+
+        server.kill()
+        self.ensemble.start()
+        self.assertLess(peak_kib(server), limit_kib * 0.95, "the log leaves the same gaps")
+        self.assertEqual(self.ensemble.client().get(filler.created[0])[0], filler.value)
+
     def test_a_follower_replaces_a_tree_that_fills_its_memory(self):
         limit_kib = 256 << 10
         ensemble = self.begin([None, None, None], memoryLimitInKb=limit_kib, forceSync="no")

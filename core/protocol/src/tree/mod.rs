@@ -217,6 +217,14 @@ impl Tree {
         self.path_bytes
     }
 
+    /// Takes a short step of moving the znodes to newly allocated memory, which closes the gaps that deleted ones have
+    /// left. `left` is `usize::MAX` at first, and then the result of the step before, until that is 0. The tree may change
+    /// between two steps.
+    #[doc(hidden)]
+    pub fn defragment(&mut self, left: usize) -> usize {
+        self.nodes.reallocate(left)
+    }
+
     /// The node at a path. The empty path is the root.
     pub fn get(&self, path: &str) -> Option<&Node> {
         self.nodes.get(path::key(path))

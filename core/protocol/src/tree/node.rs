@@ -115,6 +115,9 @@ pub(crate) fn data_set(stat: &mut StatPersisted, version: i32, zxid: Zxid, time_
 #[doc(hidden)]
 pub const COPY_BELOW: usize = 8 << 10;
 
+/// Allocators give longer data pages of its own, so it leaves no gaps.
+const MAX_REALLOCATED: usize = 512 << 10;
+
 /// A znode. There may be millions, so the most common kind is the smallest: persistent, with short data and without
 /// children.
 #[derive(Clone, Debug)]
@@ -403,6 +406,28 @@ impl Node {
                 DataPlace::Extra
             }
         };
+    }
+
+    /// Moves its parts to newly allocated memory, except those that a read or a snapshot shares. Returns about how many
+    /// bytes that were.
+    pub(super) fn reallocate(&mut self) -> usize {
+        self.bytes = self.bytes.clone();
+        let Some(extra) = &mut self.extra else { return self.bytes.len() };
+        let mut moved = core::mem::take(&mut **extra);
+        let mut bytes = self.bytes.len();
+
+        if moved.data.len() <= MAX_REALLOCATED && moved.data.is_unique() {
+            moved.data = Bytes::copy_from_slice(&moved.data);
+            bytes += moved.data.len();
+        }
+        // A wide parent would take long, and its names lie close together anyway.
+        if let Some(names) = moved.children.as_mut().filter(|names| names.block(1).is_none()) {
+            *names = Arc::new(names.iter().collect());
+            bytes += names.bytes();
+        }
+
+        self.extra = Some(Box::new(moved));
+        bytes
     }
 
     /// Sets another ACL. Returns the old key.

@@ -74,6 +74,11 @@ impl Nodes {
         Some(node)
     }
 
+    /// See [`NodeTable::reallocate`]. It changes nothing that a snapshot has.
+    pub(super) fn reallocate(&mut self, end: usize) -> usize {
+        self.table.reallocate(end)
+    }
+
     /// From now on keeps old versions, up to `limit` bytes.
     pub(super) fn begin_snapshot(&mut self, limit: usize) -> SnapshotId {
         let (id, table, passed) = (SnapshotId::default(), NodeTable::default(), String::new());

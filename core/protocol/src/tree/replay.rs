@@ -100,6 +100,12 @@ impl Replay {
         self.tail.push_back((txn, entry));
     }
 
+    /// The tree so far, for [`Tree::defragment`].
+    #[doc(hidden)]
+    pub fn tree_mut(&mut self) -> &mut Tree {
+        &mut self.tree
+    }
+
     /// The damage that the digests show if the log ends here, including the transactions outside the tree.
     pub fn mismatch(&self) -> Option<DigestMismatch> {
         self.check.clone().finish(&self.tree, self.tail.iter().map(|(txn, _)| txn))

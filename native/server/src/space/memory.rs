@@ -1,11 +1,12 @@
 //! Decides whether the memory allows more data. This file has no I/O.
 //!
-//! The system ends a process by its resident memory. But that doesn't fall when scattered znodes are deleted, although new
-//! ones would fit into their place. So the data may grow back to the largest size that it had below the mark. A start
-//! leaves such gaps too, so a server that begins above the mark takes data until its resident memory grows.
+//! The system ends a process by its resident memory. That doesn't fall when scattered znodes are deleted, so the server
+//! closes large gaps by defragmenting the tree. New znodes fit into the small ones that are left. So the data may grow back
+//! to the largest size that it had below the mark. A server that begins above the mark takes data until its resident memory
+//! grows.
 
 use super::shortage::Restriction;
-use zebu_protocol::id::Zxid;
+use zebu_protocol::tree::Tree;
 
 /// The share of the limit, in percent, at which the data stops growing.
 const MARK: u64 = 80;
@@ -24,6 +25,17 @@ const LEAST_FOR_CLIENTS: u64 = 4;
 
 /// About how often a write is copied on its way into the tree and the log.
 const COPIES: u64 = 3;
+
+/// The share of the limit that new gaps must have before they are closed.
+const LEAST_GAPS: u64 = 3;
+
+/// About the memory that a znode needs in addition to its size in a snapshot.
+const ZNODE_OVERHEAD: u64 = 128;
+
+/// About the memory that a tree needs without gaps.
+pub fn memory_of(tree: &Tree) -> u64 {
+    tree.snapshot_size() + tree.len() as u64 * ZNODE_OVERHEAD
+}
 
 /// The bytes of writes per second whose copies fit. The allocator keeps their memory for a second after they are freed.
 /// `None` if there is plenty of room.
@@ -49,20 +61,19 @@ pub(super) struct MemoryWatch {
     least_resident: Option<u64>,
     /// Whether the memory that the start has freed is given back.
     is_settled: bool,
-    /// The newest snapshot, and the largest size of the data since then.
-    peak: (Zxid, u64),
-    last_mark: LastMark,
 }
 
-/// Updates can take the resident memory above the last mark. Deletes must then make room, even if it stays there.
-#[derive(Clone, Copy, Debug, Default)]
-enum LastMark {
-    #[default]
-    Below,
-    /// It was reached with this size of the data.
-    Reached { data: u64 },
-    /// A quarter of that was deleted. New data is taken while it fits into the gaps, and so stays below this memory.
-    HasGaps { ceiling: u64 },
+/// Notices when gaps have come into the memory.
+#[derive(Debug, Default)]
+pub(super) struct GapWatch {
+    /// The least difference between the resident memory and the data since the last defragmentation.
+    least_excess: i128,
+    /// The size of the data at the last measurement.
+    data: u64,
+    /// By how much it has grown and shrunk so far.
+    resized: u64,
+    /// That and the bytes of all writes, at the last defragmentation.
+    turnover: u64,
 }
 
 /// What the memory allows.
@@ -99,8 +110,7 @@ impl MemoryWatch {
         self.is_above_mark = resident >= mark && (self.is_above_mark || data.is_some());
 
         let are_gaps_full = self.is_above_mark && data.is_some_and(|data| data >= self.largest_data);
-        self.last_mark = self.last_mark.next(resident >= last_mark, data, resident + limit / 100);
-        let is_at_last_mark = resident >= self.last_mark.ceiling(last_mark) && (self.is_settled || self.is_above_mark);
+        let is_at_last_mark = resident >= last_mark && (self.is_settled || self.is_above_mark);
         let headroom = last_mark.saturating_sub(resident);
 
         // New znodes first fill the gaps that deleted ones have left.
@@ -114,31 +124,23 @@ impl MemoryWatch {
     pub fn settle(&mut self) {
         self.is_settled = true;
     }
-
-    /// A restart closes the gaps that deletes have left, but only if it doesn't replay them from the log.
-    pub fn wants_snapshot(&mut self, newest: Zxid, data: u64) -> bool {
-        let (known, peak) = self.peak;
-        self.peak = (newest, if known == newest { peak.max(data) } else { data });
-        self.is_above_mark && data < self.peak.1 / 4 * 3
-    }
 }
 
-impl LastMark {
-    fn next(self, is_above: bool, data: Option<u64>, ceiling: u64) -> LastMark {
-        match (self, data) {
-            _ if !is_above => LastMark::Below,
-            (LastMark::Below, Some(data)) => LastMark::Reached { data },
-            (LastMark::Reached { data: before }, Some(data)) if data < before / 4 * 3 => LastMark::HasGaps { ceiling },
-            (LastMark::Reached { .. } | LastMark::HasGaps { .. }, _) | (LastMark::Below, None) => self,
-        }
-    }
+impl GapWatch {
+    /// Whether the tree is to be defragmented now. `written` is the bytes of all writes so far.
+    pub fn is_due(&mut self, resident: u64, limit: u64, data: u64, written: u64) -> bool {
+        self.resized += std::mem::replace(&mut self.data, data).abs_diff(data);
+        let (excess, turnover) = (i128::from(resident) - i128::from(data), self.resized + written);
+        self.least_excess = self.least_excess.min(excess);
 
-    /// The resident memory at which no data is taken.
-    fn ceiling(self, last_mark: u64) -> u64 {
-        match self {
-            LastMark::Below | LastMark::Reached { .. } => last_mark,
-            LastMark::HasGaps { ceiling } => ceiling,
+        // Reads and watches take memory too, but leave no gaps between znodes.
+        let least = limit / 100 * LEAST_GAPS;
+        let has_gaps = excess - self.least_excess >= i128::from(least) && turnover - self.turnover >= least;
+        let is_due = has_gaps && resident > limit / 2;
+        if is_due {
+            (self.least_excess, self.turnover) = (excess, turnover);
         }
+        is_due
     }
 }
 
@@ -147,32 +149,20 @@ mod tests {
     use super::*;
 
     #[test]
-    fn deletes_make_room_above_the_last_mark_until_the_memory_grows() {
-        let mut watch = MemoryWatch::default();
-        for (resident, data, is_short, what) in [
-            (790, 600, false, "below the mark"),
-            (920, 600, true, "updates have taken memory"),
-            (920, 300, false, "half is deleted"),
-            (925, 500, false, "new znodes fit into the gaps"),
-            (930, 510, true, "others don't"),
-            (930, 200, true, "the ceiling doesn't rise again"),
+    fn gaps_are_closed_when_writes_have_left_them_and_the_memory_is_high() {
+        let mut watch = GapWatch::default();
+        for (resident, data, written, is_due, what) in [
+            (500, 100, 900, false, "half of the memory is free"),
+            (700, 300, 1100, true, "no longer"),
+            (400, 300, 1100, false, "the gaps are closed"),
+            (700, 600, 1400, false, "the data has grown"),
+            (700, 580, 1400, false, "little is deleted"),
+            (700, 500, 1400, true, "much is deleted"),
+            (600, 500, 1400, false, "the gaps are closed again"),
+            (800, 500, 1400, false, "watches take memory"),
+            (650, 500, 1500, true, "updates have left gaps"),
         ] {
-            assert_eq!(watch.outlook(resident, 1000, Some(data)).is_short, is_short, "{what}");
-        }
-    }
-
-    #[test]
-    fn a_snapshot_follows_deletes_that_have_freed_no_memory() {
-        let mut watch = MemoryWatch::default();
-        for (resident, newest, data, expected) in [
-            (700, 0, 600, false),
-            (700, 0, 100, false),
-            (800, 0, 150, true),
-            (800, 9, 150, false),
-            (800, 9, 140, false),
-        ] {
-            watch.outlook(resident, 1000, Some(data));
-            assert_eq!(watch.wants_snapshot(Zxid(newest), data), expected, "{resident}, {newest}, {data}");
+            assert_eq!(watch.is_due(resident, 1000, data, written), is_due, "{what}");
         }
     }
 
@@ -208,7 +198,7 @@ mod tests {
             (790, 600, None),
             (930, 600, Some(Restriction::Growth)),
             (940, 550, Some(Restriction::LargeUpdates)),
-            (940, 300, None),
+            (780, 300, None),
         ] {
             assert_eq!(watch.outlook(resident, 1000, Some(data)).restriction(), expected, "{resident}, {data}");
         }

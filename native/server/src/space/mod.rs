@@ -16,6 +16,7 @@ mod volumes;
 mod warnings;
 
 pub use disk::SnapshotAdvice;
+pub use memory::memory_of;
 pub use monitor::{Monitor, Watched, purge_if_short};
 pub use shortage::{Capacity, Restriction, Shortage};
 pub use volumes::{log_file_limit, log_reserve};
@@ -44,6 +45,8 @@ pub struct Findings {
     memory: Option<Restriction>,
     /// Whether the resident memory is above half of its limit.
     pub is_memory_high: bool,
+    /// Grows whenever the gaps in the memory have become worth closing.
+    pub defragmentations: u64,
     /// What to do about the next snapshot.
     pub advice: SnapshotAdvice,
     /// Whether a purge runs. The advice counts on the room that it frees.
@@ -183,7 +186,7 @@ impl Space {
         out.counter(
             "early_snapshot_count",
             state.early_snapshots,
-            "Snapshots that were made early, because the disk or the memory is getting short.",
+            "Snapshots that were made early, because the disk is getting short.",
         );
         out.gauge(
             "next_snapshot_bytes",

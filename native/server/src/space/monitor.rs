@@ -1,6 +1,6 @@
 //! The thread that measures the disks and the memory, and begins purges.
 
-use super::memory::{MemoryWatch, memory_pace, room_for_clients};
+use super::memory::{GapWatch, MemoryWatch, memory_of, memory_pace, room_for_clients};
 use super::purges::Purges;
 use super::snapshot_sizes::SnapshotSizes;
 use super::volumes::{self, Measured, Needs, Volumes};
@@ -30,7 +30,7 @@ use zebu_protocol::tree::Tree;
 /// The longest time between two measurements.
 const INTERVAL: Duration = Duration::from_millis(500);
 
-/// The same while writes are refused.
+/// The same while writes are refused, or the resident memory is high.
 const SHORT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How long the allocator needs to give back the memory that a start has freed.
@@ -64,9 +64,6 @@ const PACE_SECONDS: u64 = 12;
 /// That pace is a multiple of this, in bytes per second.
 const PACE_STEP: u64 = 1 << 20;
 
-/// About the memory that a znode needs in addition to its size in a snapshot.
-const ZNODE_OVERHEAD: u64 = 128;
-
 /// The log of deleting a znode without its path, and with a sync mark.
 const DELETE_OVERHEAD: u64 = 128;
 
@@ -99,6 +96,7 @@ impl Monitor {
             purges: Purges::new(cfg.purge_interval),
             sizes: SnapshotSizes::new(cfg.compression),
             memory: MemoryWatch::default(),
+            gaps: GapWatch::default(),
             first_served: None,
             warnings: Warnings::default(),
             findings: Findings::default(),
@@ -138,6 +136,7 @@ struct Worker {
     purges: Purges,
     sizes: SnapshotSizes,
     memory: MemoryWatch,
+    gaps: GapWatch,
     first_served: Option<Instant>,
     warnings: Warnings,
     findings: Findings,
@@ -152,7 +151,8 @@ impl Worker {
             self.measure();
 
             let mut state = space.state.lock();
-            let pause = if self.findings.shortage().is_some() { SHORT_INTERVAL } else { INTERVAL };
+            let is_urgent = self.findings.shortage().is_some() || self.findings.is_memory_high;
+            let pause = if is_urgent { SHORT_INTERVAL } else { INTERVAL };
             let pause = self.purges.interval.map_or(pause, |interval| interval.min(pause));
             space.changed.wait_while_for(&mut state, |state| !state.is_measurement_wanted && !state.is_stopped, pause);
             if state.is_stopped {
@@ -174,9 +174,7 @@ impl Worker {
             self.memory.settle();
         }
 
-        let (plain_size, znodes) =
-            self.watched.tree.read(|state| (state.tree.snapshot_size(), state.tree.len() as u64));
-        let data = plain_size + znodes * ZNODE_OVERHEAD;
+        let (plain_size, data) = self.watched.tree.read(|state| (state.tree.snapshot_size(), memory_of(&state.tree)));
         // The health check reports a disk that can't be read, and the log's next write ends the server.
         let disks = self.measure_disks(plain_size, is_serving, is_start);
         let disks = disks.inspect_err(|error| debug!("{error}; assuming that there is room")).unwrap_or_default();
@@ -186,7 +184,8 @@ impl Worker {
         self.findings.disk = self.disk_restriction(&disks);
         self.findings.memory = memory.restriction();
         self.findings.is_memory_high = resident > limit / 2;
-        self.findings.advice = if is_serving { self.advice(&disks, data) } else { SnapshotAdvice::WhenDue };
+        self.findings.defragmentations += u64::from(self.gaps.is_due(resident, limit, data, taken));
+        self.findings.advice = if is_serving { volumes::advice(&disks) } else { SnapshotAdvice::WhenDue };
         self.findings.capacity = if is_serving { capacity(plain_size, &disks, memory.growth) } else { None };
 
         let on_disk = disks.iter().map(|one| one.outlook.headroom.unsigned_abs()).min().unwrap_or(u64::MAX);
@@ -300,15 +299,6 @@ impl Worker {
 
         let tolerated = if outlook.restriction.is_some() { disk.reserve / 2 } else { disk.reserve.max(disk.free / 8) };
         self.sizes.refine(&self.watched.tree, plain_size, tolerated.unsigned_abs())
-    }
-
-    fn advice(&mut self, disks: &[Measured], data: u64) -> SnapshotAdvice {
-        match volumes::advice(disks) {
-            SnapshotAdvice::WhenDue if self.memory.wants_snapshot(self.findings.after_snapshot, data) => {
-                SnapshotAdvice::Now
-            }
-            advice => advice,
-        }
     }
 
     /// Limits what client connections may hold, and how many bytes of their writes may be in flight.

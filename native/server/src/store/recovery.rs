@@ -11,6 +11,7 @@ use super::{install, log, pipeline, replaced_files};
 use crate::metrics::Metrics;
 use crate::platform::file::{SyncExt as _, open_to_sync};
 use crate::platform::page_cache;
+use crate::space::memory_of;
 use crate::support::files::{self, FileError, ReadAhead};
 use crate::support::memory_limit::MemoryBrake;
 use bytes::Bytes;
@@ -269,7 +270,7 @@ fn replay(
 ) -> Result<Replayed, RecoveryError> {
     let mut brake = MemoryBrake::default();
     let apply = |(txn, entry): (Txn, Bytes)| {
-        brake.after(entry.len());
+        brake.after(entry.len(), |resident| defragment(replay.tree_mut(), resident));
         replay.push(txn, entry);
     };
     pipeline::run(|| reader.next_txn(Repair::Yes), |(_, entry)| entry.len(), apply)?;
@@ -285,6 +286,15 @@ fn replay(
         None => {}
     }
     Ok(replay.finish())
+}
+
+/// Closes the gaps that the deletes in the log have left, as the server did when it wrote that log.
+fn defragment(tree: &mut Tree, resident: u64) {
+    // Without gaps, it would only take more memory for a moment.
+    let mut left = if resident > memory_of(tree) / 4 * 5 { tree.len() } else { 0 };
+    while left > 0 {
+        left = tree.defragment(left);
+    }
 }
 
 /// Reads the transactions after a snapshot from the log files.

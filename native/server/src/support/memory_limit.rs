@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
 /// The allocator keeps free memory for a second.
-const RETURN_DELAY: Duration = Duration::from_millis(1100);
+pub const RETURN_DELAY: Duration = Duration::from_millis(1100);
 
 /// The lowest `memoryLimitInKb` of the servers in this process, in bytes.
 static CONFIGURED: AtomicUsize = AtomicUsize::new(usize::MAX);
@@ -63,8 +63,8 @@ impl MemoryBrake {
     const FROM: u64 = 80;
     const STEP: u64 = 4;
 
-    /// To be called after work on so many bytes.
-    pub fn after(&mut self, bytes: usize) {
+    /// To be called after work on so many bytes. Before a pause, `free` gets the resident memory, and may free some.
+    pub fn after(&mut self, bytes: usize, free: impl FnOnce(u64)) {
         self.unchecked += bytes;
         if self.unchecked < Self::CHECK_EVERY {
             return;
@@ -74,6 +74,7 @@ impl MemoryBrake {
         let (resident, percent) =
             (|| usage::own_memory().map_or(0, |memory| memory.resident), usable_memory() as u64 / 100);
         if resident() > (Self::FROM * percent).max(self.settled + Self::STEP * percent) {
+            free(resident());
             await_return_of_free_memory();
             self.settled = resident();
         }

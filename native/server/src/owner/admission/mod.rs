@@ -14,12 +14,10 @@ use crate::peers::quorum::Quorum;
 use crate::space::{Findings, Restriction, Shortage, SnapshotAdvice};
 use crate::store::shared_tree::SharedTree;
 use crate::support::mailbox::{BATCH_BYTES, OwnerMessage, packet_weight};
-use crate::support::memory_limit::collect_freed_blocks;
 use apache_leader::ApacheLeader;
 use in_flight::GrowthInFlight;
 use reports::{Report, Reports};
 use std::num::NonZeroU64;
-use std::time::{Duration, Instant};
 use zebu_protocol::effect::Serving;
 use zebu_protocol::id::Zxid;
 use zebu_protocol::input::{Input, Submission};
@@ -34,9 +32,6 @@ const WRITE_OVERHEAD: usize = 512;
 /// A follower that is behind asks for this part of its usual write rate.
 const CATCH_UP_PARTS: u64 = 4;
 
-/// How often freed memory is collected while the resident memory is high.
-const COLLECT_INTERVAL: Duration = Duration::from_millis(250);
-
 type Batch = Vec<OwnerMessage<OwnerRequest>>;
 
 /// The owner thread's view of the space on all voters.
@@ -48,8 +43,6 @@ pub struct Admission {
     taken: usize,
     /// Whether that batch was full, so that more writes may be waiting.
     is_behind: bool,
-    /// When freed memory was last collected.
-    collected_at: Option<Instant>,
     serving: Option<Serving>,
     /// What the monitor was last told about the learners.
     log_needed_after: Option<Zxid>,
@@ -106,12 +99,6 @@ impl Admission {
 
         self.findings = space.take(std::mem::take(&mut self.taken) as u64);
         self.update(server.peer(), outputs);
-
-        // This thread owns the memory of the znodes, but snapshots and readers free some of it.
-        if self.findings.is_memory_high && self.collected_at.is_none_or(|at| at.elapsed() >= COLLECT_INTERVAL) {
-            self.collected_at = Some(Instant::now());
-            collect_freed_blocks();
-        }
     }
 
     fn update(&mut self, peer: &Peer, outputs: &Outputs) {
