@@ -15,7 +15,7 @@ pub use self::MAX_TAIL as TAIL_MAX;
 
 use super::{DigestCheck, DigestMismatch, Tree};
 use crate::id::Zxid;
-use crate::wire::txn::Txn;
+use crate::wire::txn::{Txn, TxnBody};
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -29,23 +29,34 @@ pub struct Volume {
     pub bytes: usize,
 }
 
-/// The most to keep outside the tree, except for a single transaction that is larger.
+/// The most to keep outside the tree, except for a single transaction that is larger. A transaction that changes several
+/// znodes counts once for each, since it needs that much memory.
 pub const MAX_TAIL: Volume = Volume { count: 10_000, bytes: 16 << 20 };
 
 impl Volume {
-    /// Whether one more transaction of `bytes` would exceed `most`. The first one never does.
-    const fn is_full_for(self, bytes: usize, most: Volume) -> bool {
-        self.count > 0 && (self.count >= most.count || self.bytes.saturating_add(bytes) > most.bytes)
+    /// What a transaction adds to the tail.
+    fn in_tail(txn: &Txn, entry: &Bytes) -> Volume {
+        let changes = match &txn.body {
+            TxnBody::Multi { txns } => txns.len(),
+            TxnBody::CloseSession { paths: Some(paths) } => paths.len(),
+            _ => 1,
+        };
+        Volume { count: changes.max(1), bytes: entry.len() }
     }
 
-    const fn add(&mut self, bytes: usize) {
-        self.count += 1;
-        self.bytes = self.bytes.saturating_add(bytes);
+    /// Whether one more transaction would exceed `most`. The first one never does.
+    const fn is_full_for(self, next: Volume, most: Volume) -> bool {
+        self.count > 0 && (self.count + next.count > most.count || self.bytes.saturating_add(next.bytes) > most.bytes)
     }
 
-    const fn remove(&mut self, bytes: usize) {
-        self.count = self.count.saturating_sub(1);
-        self.bytes = self.bytes.saturating_sub(bytes);
+    const fn add(&mut self, more: Volume) {
+        self.count += more.count;
+        self.bytes = self.bytes.saturating_add(more.bytes);
+    }
+
+    const fn remove(&mut self, less: Volume) {
+        self.count = self.count.saturating_sub(less.count);
+        self.bytes = self.bytes.saturating_sub(less.bytes);
     }
 }
 
@@ -90,13 +101,14 @@ impl Replay {
 
     /// Adds the next transaction of the log. `entry` contains its bytes.
     pub fn push(&mut self, txn: Txn, entry: Bytes) {
-        while self.tail_volume.is_full_for(entry.len(), self.tail_max) {
+        let volume = Volume::in_tail(&txn, &entry);
+        while self.tail_volume.is_full_for(volume, self.tail_max) {
             let Some((oldest, entry)) = self.tail.pop_front() else { break };
-            self.tail_volume.remove(entry.len());
-            self.applied.add(entry.len());
+            self.tail_volume.remove(Volume::in_tail(&oldest, &entry));
+            self.applied.add(Volume { count: 1, bytes: entry.len() });
             self.check.apply(&mut self.tree, &oldest);
         }
-        self.tail_volume.add(entry.len());
+        self.tail_volume.add(volume);
         self.tail.push_back((txn, entry));
     }
 
@@ -123,7 +135,7 @@ mod tests {
     use super::*;
     use crate::id::SessionId;
     use crate::wire::record::Acl;
-    use crate::wire::txn::{TxnBody, TxnHeader};
+    use crate::wire::txn::TxnHeader;
 
     fn create(n: i64, size: usize) -> (Txn, Bytes) {
         let header = TxnHeader { session: SessionId(1), cxid: 1, zxid: Zxid(n), time_ms: 1 };
@@ -138,6 +150,19 @@ mod tests {
         let txn = Txn { header, body, digest: None };
         let entry = txn.encode();
         (txn, entry)
+    }
+
+    #[test]
+    fn each_member_of_a_multi_counts() {
+        let mut replay = Replay::with_tail(Tree::new(), Volume { count: 10, bytes: 1 << 20 });
+        for n in 1..=6 {
+            let txns = (0..4).map(|member| create(10 * n + member, 1).0.body).collect();
+            let txn = Txn { body: TxnBody::Multi { txns }, ..create(n, 1).0 };
+            replay.push(txn.clone(), txn.encode());
+        }
+
+        let Replayed { applied, tail, .. } = replay.finish();
+        assert_eq!((applied.count, tail.len()), (4, 2));
     }
 
     /// The result is the same wherever the log is split between tree and tail.
