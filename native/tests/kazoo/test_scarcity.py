@@ -177,6 +177,24 @@ class Scarcity(EnsembleTest):
         self.assertLess(peak_kib(server), limit_kib * 0.95, "the log leaves the same gaps")
         self.assertEqual(self.ensemble.client().get(filler.created[0])[0], filler.value)
 
+    def test_a_queue_that_has_filled_the_memory_is_listed_and_deleted(self):
+        limit_kib = 160 << 10
+        server = self.begin([None], memoryLimitInKb=limit_kib, forceSync="no")[1]
+        client = self.ensemble.client()
+        client.create("/queue")
+        while not is_refusing(server):
+            multi = client.transaction()
+            for _ in range(200):
+                multi.create("/queue/" + "n" * 2000, sequence=True)
+            with contextlib.suppress(BadArgumentsError):
+                multi.commit()
+
+        server.kill()
+        client = self.ensemble.start().client()
+        self.assertEqual(len(client.get_children("/queue")), client.exists("/queue").numChildren)
+        self.assertEqual(zebu("cli", "-s", server.address, "deleteall", "/queue").returncode, 0)
+        Filler(client, 1000, 1).await_room()
+
     def test_a_follower_replaces_a_tree_that_fills_its_memory(self):
         limit_kib = 256 << 10
         ensemble = self.begin([None, None, None], memoryLimitInKb=limit_kib, forceSync="no")

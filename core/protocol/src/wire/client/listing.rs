@@ -18,6 +18,9 @@ const HEAD: usize = 4 + 16;
 /// The size of the header before each result of a multiRead, and after the last one.
 const MULTI_HEADER: usize = 4 + 1 + 4;
 
+/// The most that a result of a multiRead copies from the tree. Longer data and names are shared.
+const MAX_COPIED: usize = 512;
+
 /// One result of a multiRead.
 #[derive(Clone, Debug)]
 pub enum Member {
@@ -86,6 +89,17 @@ impl Listing {
                 Rest::Paths(paths) => paths.as_slice().iter().map(|path| size_of_val(path) + path.len()).sum(),
                 Rest::Members(members) => members.as_slice().iter().map(|one| size_of_val(one) + one.size()).sum(),
             }
+    }
+
+    /// The part of [`Listing::held`] that was allocated for this reply. The rest was the tree's before.
+    pub fn allocated(&self) -> usize {
+        match &self.rest {
+            Rest::Nothing | Rest::Stat(_) => 0,
+            Rest::Paths(paths) => size_of_val(paths.as_slice()),
+            Rest::Members(members) => {
+                members.as_slice().iter().map(|one| size_of_val(one) + one.size().min(MAX_COPIED)).sum()
+            }
+        }
     }
 
     /// The start of the frame, before the first piece. `None` if the reply is too large for a frame.

@@ -77,7 +77,10 @@ impl Connection {
                     if Instant::now() >= limit {
                         return Err(WriteError::SlowReader);
                     }
-                    self.listing_bytes = self.steps.listing().map_or(0, Listing::held);
+                    // A client that reads soon lets go of what it shares with the tree. It may be the one that makes room.
+                    let is_stalled = unread_since.elapsed() >= MEMORY_CHECK_INTERVAL;
+                    let measure = if is_stalled { Listing::held } else { Listing::allocated };
+                    self.listing_bytes = self.steps.listing().map_or(0, measure);
                     self.look_at = Instant::now() + MEMORY_CHECK_INTERVAL;
                     self.report(Some(unread_since));
                 }
