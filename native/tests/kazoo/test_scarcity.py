@@ -16,6 +16,7 @@ from kazoo.exceptions import BadArgumentsError, NodeExistsError
 from kazoo.security import make_acl
 from raw import RawClient, frame, string
 from scarcity import Filler, is_refusing, mount_disk
+from test_operator import OPERATED, ask_http
 
 SET_DATA = 5
 AUTOPURGE = {"autopurge.purgeInterval": 1}
@@ -194,6 +195,31 @@ class Scarcity(EnsembleTest):
         self.assertEqual(len(client.get_children("/queue")), client.exists("/queue").numChildren)
         self.assertEqual(zebu("cli", "-s", server.address, "deleteall", "/queue").returncode, 0)
         Filler(client, 1000, 1).await_room()
+
+    def test_lists_that_do_not_fit_are_refused_whole(self):
+        limit_kib = 160 << 10
+        server = self.begin([None], memoryLimitInKb=limit_kib, forceSync="no", **OPERATED)[1]
+        client = self.ensemble.client()
+
+        def add_watched_ephemerals():
+            requests = [client.create_async("/" + "n" * 4000, ephemeral=True, sequence=True) for _ in range(50)]
+            for request in requests:
+                with contextlib.suppress(BadArgumentsError):
+                    client.exists_async(request.get(timeout=PATIENCE), watch=id)
+
+        def answers():
+            client.exists("/")
+            words = ["dump", "wchc", "wchp"]
+            over_http = [ask_http(server.admin_port, f"/commands/{word}")[2].decode() for word in words]
+            return [server.four_letters(word) for word in words] + over_http
+
+        add_watched_ephemerals()
+        self.assertEqual([answer.count("n" * 4000) for answer in answers()], [50] * 6)
+
+        while not is_refusing(server):
+            add_watched_ephemerals()
+        self.assertEqual(["The list is too long" in answer for answer in answers()], [True] * 6)
+        self.assertLess(peak_kib(server), limit_kib)
 
     def test_a_follower_replaces_a_tree_that_fills_its_memory(self):
         limit_kib = 256 << 10

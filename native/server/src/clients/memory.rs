@@ -98,6 +98,11 @@ impl Memory {
         self.limit.min(self.room.load(Relaxed))
     }
 
+    /// What the data and the connections leave of the server's memory, whatever the limit is.
+    pub fn unused_room(&self) -> usize {
+        self.room.load(Relaxed).saturating_sub(self.used())
+    }
+
     /// Lowers the limit to `bytes`, until the next call.
     pub fn set_room(&self, bytes: usize) {
         self.room.store(bytes, Relaxed);

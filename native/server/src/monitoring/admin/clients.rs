@@ -4,6 +4,7 @@ use super::json::Pairs;
 use super::policy::Attempt;
 use super::response::{failure, success};
 use crate::context::ServerContext;
+use crate::monitoring::introspection::background::{ListBudget, ListTooLong};
 use crate::monitoring::introspection::connections::Connection;
 use crate::monitoring::introspection::sessions::{Global, Sessions};
 use axum::body::Body;
@@ -90,7 +91,11 @@ pub fn connections(context: &ServerContext) -> impl Serialize + use<> {
 }
 
 /// `dump`.
-pub fn dump(context: &ServerContext, sessions: Sessions) -> impl Serialize + use<> {
+pub fn dump(
+    context: &ServerContext,
+    sessions: Sessions,
+    budget: &mut ListBudget,
+) -> Result<impl Serialize + use<>, ListTooLong> {
     #[derive(Serialize)]
     struct Dump {
         expiry_time_to_session_ids: Pairs<String, Vec<i64>>,
@@ -101,8 +106,8 @@ pub fn dump(context: &ServerContext, sessions: Sessions) -> impl Serialize + use
         global.into_iter().for_each(|(at, ids)| buckets.entry(at).or_default().extend(ids));
     }
     let expiries = buckets.into_iter().map(|(at, ids)| (at.to_string(), ids.iter().map(|id| id.0).collect())).collect();
-    let ephemerals = context.ephemerals().into_iter().map(|(session, paths)| (session.0.to_string(), paths));
-    Dump { expiry_time_to_session_ids: Pairs(expiries), session_id_to_ephemeral_paths: Pairs(ephemerals.collect()) }
+    let ephemerals = context.ephemerals(budget)?.into_iter().map(|(session, paths)| (session.0.to_string(), paths));
+    Ok(Dump { expiry_time_to_session_ids: Pairs(expiries), session_id_to_ephemeral_paths: Pairs(ephemerals.collect()) })
 }
 
 /// `watch_summary`.
@@ -116,19 +121,19 @@ pub fn watch_summary(context: &ServerContext) -> impl Serialize + use<> {
 }
 
 /// `watches`.
-pub fn watches(attempt: &Attempt) -> impl Serialize + use<> {
-    let mut watches = attempt.context.watches_by_session();
+pub fn watches(attempt: &Attempt, budget: &mut ListBudget) -> Result<impl Serialize + use<>, ListTooLong> {
+    let mut watches = attempt.context.watches_by_session(budget)?;
     let is_shown = attempt.watch_filter();
     watches.values_mut().for_each(|paths| paths.retain(|path| is_shown(path)));
     watches.retain(|_, paths| !paths.is_empty());
 
     let all = watches.into_iter().map(|(session, paths)| (session.0.to_string(), paths));
-    Pairs(vec![("session_id_to_watched_paths", Pairs(all.collect()))])
+    Ok(Pairs(vec![("session_id_to_watched_paths", Pairs(all.collect()))]))
 }
 
 /// `watches_by_path`.
-pub fn watches_by_path(attempt: &Attempt) -> impl Serialize + use<> {
-    let mut watches = attempt.context.watches_by_path();
+pub fn watches_by_path(attempt: &Attempt, budget: &mut ListBudget) -> Result<impl Serialize + use<>, ListTooLong> {
+    let mut watches = attempt.context.watches_by_path(budget)?;
     let is_shown = attempt.watch_filter();
     watches.retain(|(path, _)| is_shown(path));
 
@@ -136,7 +141,7 @@ pub fn watches_by_path(attempt: &Attempt) -> impl Serialize + use<> {
         let ids: Vec<i64> = of_path.iter().map(|(_, session)| session.0).collect();
         (of_path[0].0.clone(), ids)
     });
-    Pairs(vec![("path_to_session_ids", Pairs(all.collect()))])
+    Ok(Pairs(vec![("path_to_session_ids", Pairs(all.collect()))]))
 }
 
 /// `shed_connections`: closes a part of the connections, so that the clients connect to other servers.

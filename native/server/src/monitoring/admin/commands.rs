@@ -3,7 +3,7 @@
 use super::json::Pairs;
 use super::login::Caller;
 use super::policy::{Action, Attempt};
-use super::response::{failure, refusal, success};
+use super::response::{failure, long_success, refusal, success};
 use super::restore::Restores;
 use super::snapshot::Snapshots;
 use super::{clients, quorum, server};
@@ -11,7 +11,7 @@ use crate::audit::AuditResult;
 use crate::config_file::Admin;
 use crate::context::ServerContext;
 use crate::monitoring::introspection::NOT_SERVING;
-use crate::monitoring::introspection::background::{DISK, QUICK, SLOW};
+use crate::monitoring::introspection::background::{DISK, ListBudget, ListTooLong, QUICK, SLOW};
 use axum::body::{Body, to_bytes};
 use axum::http::{Response, StatusCode};
 use serde::Serialize;
@@ -226,7 +226,9 @@ impl Commands {
             }
             Command::Dirs => DISK.run(context, move |c| success(name, &server::dirs(c))).await,
             Command::Dump => match context.sessions().await {
-                Some(sessions) => list(attempt(Action::ListPaths), |a| clients::dump(&a.context, sessions)).await,
+                Some(sessions) => {
+                    list(attempt(Action::ListPaths), |a, budget| clients::dump(&a.context, sessions, budget)).await
+                }
                 None => failure(name, StatusCode::OK, NOT_SERVING),
             },
             Command::Environment => success(name, &server::environment()),
@@ -282,13 +284,19 @@ impl Commands {
 }
 
 /// Makes a list of paths in the background. A protected znode may have come meanwhile, so the caller is checked again.
-async fn list<T: Serialize>(attempt: Attempt, make: impl FnOnce(&Attempt) -> T + Send + 'static) -> Response<Body> {
+async fn list<T: Serialize>(
+    attempt: Attempt,
+    make: impl FnOnce(&Attempt, &mut ListBudget) -> Result<T, ListTooLong> + Send + 'static,
+) -> Response<Body> {
     let context = attempt.context.clone();
-    let listing = SLOW.run(&context, move |_| {
-        let list = make(&attempt);
-        match attempt.check_blocking() {
-            Ok(()) => success(attempt.command, &list),
-            Err(refusal) => refusal.response(attempt.command),
+    let listing = SLOW.run(&context, move |context| {
+        let mut budget = ListBudget::of(context);
+        let list = make(&attempt, &mut budget);
+
+        match (attempt.check_blocking(), list) {
+            (Ok(()), Ok(list)) => long_success(attempt.command, &list, budget.text_capacity()),
+            (Ok(()), Err(error)) => failure(attempt.command, StatusCode::SERVICE_UNAVAILABLE, &error.to_string()),
+            (Err(refusal), _) => refusal.response(attempt.command),
         }
     });
     listing.await

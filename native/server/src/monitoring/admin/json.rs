@@ -9,7 +9,12 @@ use std::io::{self, Write};
 
 /// Serialises a value.
 pub fn text(value: &impl Serialize) -> Vec<u8> {
-    let mut out = Vec::new();
+    text_with_capacity(value, 0)
+}
+
+/// The same, with room for so many bytes from the start.
+pub fn text_with_capacity(value: &impl Serialize, capacity: usize) -> Vec<u8> {
+    let mut out = Vec::with_capacity(capacity);
     let mut serializer = serde_json::Serializer::with_formatter(&mut out, Jackson::default());
     // This fails only for keys that are not strings.
     match value.serialize(&mut serializer) {

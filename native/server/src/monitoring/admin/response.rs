@@ -16,7 +16,12 @@ struct Success<'a, T> {
 
 /// A successful response with fields.
 pub fn success(command: &str, fields: &impl Serialize) -> Response<Body> {
-    respond(StatusCode::OK, json::text(&Success { fields, command, error: None }))
+    long_success(command, fields, 0)
+}
+
+/// The same, with room for so many bytes from the start.
+pub fn long_success(command: &str, fields: &impl Serialize, capacity: usize) -> Response<Body> {
+    respond(StatusCode::OK, json::text_with_capacity(&Success { fields, command, error: None }, capacity))
 }
 
 /// An error response from the dispatcher.

@@ -2,6 +2,7 @@
 
 use super::push::push;
 use crate::context::ServerContext;
+use crate::monitoring::introspection::background::{ListBudget, ListTooLong};
 use crate::monitoring::introspection::connections::{Connection, by_expiry};
 use crate::monitoring::introspection::sessions::{Expiries, Global, Sessions};
 use crate::support::printable::printable;
@@ -10,12 +11,15 @@ use std::sync::Arc;
 use zebu_protocol::id::{ClientConnId, SessionId};
 
 /// The response to `dump`.
-pub fn text(context: &ServerContext, sessions: &Sessions, asking: ClientConnId) -> String {
-    let mut out = String::new();
+pub fn text(context: &ServerContext, sessions: &Sessions, asking: ClientConnId) -> Result<String, ListTooLong> {
+    let mut budget = ListBudget::of(context);
+    let ephemerals = context.ephemerals(&mut budget)?;
+
+    let mut out = String::with_capacity(budget.text_capacity());
     push_sessions(&mut out, sessions);
-    push_ephemerals(&mut out, &context.ephemerals());
+    push_ephemerals(&mut out, &ephemerals);
     push_connections(&mut out, &context.connections(Some(asking)));
-    out
+    Ok(out)
 }
 
 fn push_sessions(out: &mut String, sessions: &Sessions) {

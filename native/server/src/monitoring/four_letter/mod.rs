@@ -13,7 +13,7 @@ mod watches;
 use crate::config_file::words::WORDS;
 use crate::context::ServerContext;
 use crate::monitoring::introspection::NOT_SERVING;
-use crate::monitoring::introspection::background::{DISK, QUICK, SLOW};
+use crate::monitoring::introspection::background::{DISK, ListTooLong, QUICK, SLOW};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use zebu_live::checkup;
@@ -73,15 +73,30 @@ async fn answer_serving(context: &Arc<ServerContext>, word: &str, serving: Servi
         "conf" => configuration::conf(&context.configuration()),
         "dirs" => DISK.run(context, configuration::dirs).await,
         "dump" => match context.sessions().await {
-            Some(sessions) => SLOW.run(context, move |context| dump::text(context, &sessions, asking)).await,
+            Some(sessions) => list(context, move |context| dump::text(context, &sessions, asking)).await,
             None => format!("{NOT_SERVING}\n"),
         },
         "hash" => monitor::hash(context),
         "mntr" => monitor::mntr(context, &serving).await,
         "wchs" => watches::summary(context.watch_summary()),
-        "wchc" => SLOW.run(context, |context| watches::by_session(&context.watches_by_session())).await,
-        "wchp" => SLOW.run(context, |context| watches::by_path(&context.watches_by_path())).await,
+        "wchc" => list(context, watches::wchc).await,
+        "wchp" => list(context, watches::wchp).await,
         _ => String::new(),
+    }
+}
+
+/// Makes a list of paths in the background.
+async fn list(
+    context: &Arc<ServerContext>,
+    make: impl FnOnce(&ServerContext) -> Result<String, ListTooLong> + Send + 'static,
+) -> String {
+    match SLOW.run(context, make).await {
+        // The connection would be closed in the middle of it.
+        Ok(text) if text.len() > context.conns.memory().limit() => {
+            "The list is longer than clientMemoryLimitInKb allows. Ask the AdminServer, or raise that limit\n".into()
+        }
+        Ok(text) => text,
+        Err(refusal) => format!("{refusal}\n"),
     }
 }
 

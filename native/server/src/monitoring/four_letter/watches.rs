@@ -1,6 +1,8 @@
 //! `wchs`, `wchc` and `wchp`: data watches in total, by session and by path.
 
 use super::push::push;
+use crate::context::ServerContext;
+use crate::monitoring::introspection::background::{ListBudget, ListTooLong};
 use crate::monitoring::introspection::watches::WatchSummary;
 use crate::support::printable::printable;
 use std::collections::BTreeMap;
@@ -14,8 +16,19 @@ pub fn summary(watches: WatchSummary) -> String {
 }
 
 /// The watched paths of each session.
-pub fn by_session(watches: &BTreeMap<SessionId, Vec<Arc<str>>>) -> String {
-    let mut out = String::new();
+pub fn wchc(context: &ServerContext) -> Result<String, ListTooLong> {
+    let mut budget = ListBudget::of(context);
+    Ok(by_session(&context.watches_by_session(&mut budget)?, budget.text_capacity()))
+}
+
+/// The watching sessions of each path.
+pub fn wchp(context: &ServerContext) -> Result<String, ListTooLong> {
+    let mut budget = ListBudget::of(context);
+    Ok(by_path(&context.watches_by_path(&mut budget)?, budget.text_capacity()))
+}
+
+fn by_session(watches: &BTreeMap<SessionId, Vec<Arc<str>>>, capacity: usize) -> String {
+    let mut out = String::with_capacity(capacity);
     for (session, paths) in watches {
         push(&mut out, format_args!("{session}\n"));
         paths.iter().for_each(|path| push(&mut out, format_args!("\t{}\n", printable(path))));
@@ -23,9 +36,8 @@ pub fn by_session(watches: &BTreeMap<SessionId, Vec<Arc<str>>>) -> String {
     out + "\n"
 }
 
-/// The watching sessions of each path.
-pub fn by_path(watches: &[(Arc<str>, SessionId)]) -> String {
-    let mut out = String::new();
+fn by_path(watches: &[(Arc<str>, SessionId)], capacity: usize) -> String {
+    let mut out = String::with_capacity(capacity);
     for of_path in watches.chunk_by(|one, next| one.0 == next.0) {
         push(&mut out, format_args!("{}\n", printable(&of_path[0].0)));
         of_path.iter().for_each(|(_, session)| push(&mut out, format_args!("\t{session}\n")));
@@ -43,9 +55,9 @@ mod tests {
         let one = WatchSummary { connections: 1, paths: 1, total: 1 };
         assert_eq!(summary(one), "1 connections watching 1 paths\nTotal watches:1\n");
         let watches = BTreeMap::from([(session, vec!["/f4v".into()])]);
-        assert_eq!(by_session(&watches), "0x100003cc7b300c0\n\t/f4v\n\n");
+        assert_eq!(by_session(&watches, 0), "0x100003cc7b300c0\n\t/f4v\n\n");
         let watches = [("/f4v".into(), session)];
-        assert_eq!(by_path(&watches), "/f4v\n\t0x100003cc7b300c0\n\n");
-        assert_eq!((by_session(&BTreeMap::new()), by_path(&[])), ("\n".into(), "\n".into()));
+        assert_eq!(by_path(&watches, 0), "/f4v\n\t0x100003cc7b300c0\n\n");
+        assert_eq!((by_session(&BTreeMap::new(), 0), by_path(&[], 0)), ("\n".into(), "\n".into()));
     }
 }

@@ -57,15 +57,58 @@ impl Queue {
     }
 }
 
-/// Collects a list while writes go on. `after` returns the next [`STEP`] items after the given one.
-pub(super) fn in_steps<T>(store: &impl ReadStore, after: impl Fn(&ReadState, Option<&T>) -> Vec<T>) -> Vec<T> {
+/// The memory that a list of paths may take, with its text.
+#[derive(Debug)]
+pub struct ListBudget {
+    room: usize,
+    used: usize,
+}
+
+/// Why a list is not made.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "The list is too long for the memory that this server has left. Use `mntr`, `wchs` or `zebu cli largest`, or raise \
+     the memory limit"
+)]
+pub struct ListTooLong;
+
+impl ListBudget {
+    /// About what an entry needs beside its path: its places in lists that grow, and a session id in the text.
+    const PER_ENTRY: usize = 80;
+
+    /// What the server's memory has room for now.
+    pub fn of(context: &ServerContext) -> ListBudget {
+        ListBudget { room: context.conns.memory().unused_room(), used: 0 }
+    }
+
+    /// Enough bytes for the text of the entries so far. A text that grows is copied, and takes three times its size.
+    pub fn text_capacity(&self) -> usize {
+        self.used
+    }
+
+    fn take(&mut self, path_bytes: usize) -> Result<(), ListTooLong> {
+        self.used += Self::PER_ENTRY + path_bytes;
+        if self.used > self.room { Err(ListTooLong) } else { Ok(()) }
+    }
+}
+
+/// Collects a list while writes go on. `after` returns the next [`STEP`] items after the given one. `path_bytes` is the
+/// length of an item's path.
+pub(super) fn in_steps<T>(
+    store: &impl ReadStore,
+    budget: &mut ListBudget,
+    path_bytes: fn(&T) -> usize,
+    after: impl Fn(&ReadState, Option<&T>) -> Vec<T>,
+) -> Result<Vec<T>, ListTooLong> {
     let mut all = Vec::new();
     loop {
         let step = store.read(|state| after(state, all.last()));
+        step.iter().try_for_each(|item| budget.take(path_bytes(item)))?;
+
         let is_last = step.len() < STEP;
         all.extend(step);
         if is_last {
-            return all;
+            return Ok(all);
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Sessions and their ephemeral znodes.
 
-use super::background::{STEP, in_steps};
+use super::background::{ListBudget, ListTooLong, STEP, in_steps};
 use crate::context::ServerContext;
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
@@ -13,6 +13,9 @@ use zebu_protocol::time::Now;
 
 /// Sessions by expiry time in milliseconds since 1970.
 pub type Expiries = BTreeMap<i64, Vec<SessionId>>;
+
+/// The paths of each session, in order.
+pub type PathsBySession = BTreeMap<SessionId, Vec<Arc<str>>>;
 
 /// The sessions that this server knows.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,21 +55,35 @@ impl ServerContext {
     }
 
     /// The ephemeral znodes of each session that has any.
-    pub fn ephemerals(&self) -> BTreeMap<SessionId, Vec<Arc<str>>> {
-        let owners = in_steps::<SessionId>(&self.tree, |s, last| {
-            let next = s.tree.ephemerals().range((last.copied().map_or(Unbounded, Excluded), Unbounded));
-            next.take(STEP).map(|(session, _)| *session).collect()
-        });
+    pub fn ephemerals(&self, budget: &mut ListBudget) -> Result<PathsBySession, ListTooLong> {
+        let owners = in_steps::<SessionId>(
+            &self.tree,
+            budget,
+            |_| 0,
+            |s, last| {
+                let next = s.tree.ephemerals().range((last.copied().map_or(Unbounded, Excluded), Unbounded));
+                next.take(STEP).map(|(session, _)| *session).collect()
+            },
+        )?;
 
-        let all = owners.into_iter().map(|session| (session, self.ephemerals_of(session)));
-        all.filter(|(_, paths)| !paths.is_empty()).collect()
+        let mut all = PathsBySession::new();
+        for session in owners {
+            all.insert(session, self.ephemerals_of(session, budget)?);
+        }
+        all.retain(|_, paths| !paths.is_empty());
+        Ok(all)
     }
 
-    fn ephemerals_of(&self, session: SessionId) -> Vec<Arc<str>> {
-        in_steps(&self.tree, |s, last| {
-            let Some(paths) = s.tree.ephemerals().get(&session) else { return Vec::new() };
-            paths.range::<Arc<str>, _>((last.map_or(Unbounded, Excluded), Unbounded)).take(STEP).cloned().collect()
-        })
+    fn ephemerals_of(&self, session: SessionId, budget: &mut ListBudget) -> Result<Vec<Arc<str>>, ListTooLong> {
+        in_steps::<Arc<str>>(
+            &self.tree,
+            budget,
+            |path| path.len(),
+            |s, last| {
+                let Some(paths) = s.tree.ephemerals().get(&session) else { return Vec::new() };
+                paths.range::<Arc<str>, _>((last.map_or(Unbounded, Excluded), Unbounded)).take(STEP).cloned().collect()
+            },
+        )
     }
 }
 

@@ -1,8 +1,8 @@
 //! Watches. As in Apache's server, the lists of all watches don't include those on children.
 
-use super::background::{STEP, in_steps};
+use super::background::{ListBudget, ListTooLong, STEP, in_steps};
+use super::sessions::PathsBySession;
 use crate::context::ServerContext;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use zebu_live::znodes::{WatchKind, Watcher, Watchers};
 use zebu_protocol::id::SessionId;
@@ -42,14 +42,19 @@ impl ServerContext {
     }
 
     /// The watched paths of each session, in order.
-    pub fn watches_by_session(&self) -> BTreeMap<SessionId, Vec<Arc<str>>> {
-        let mut by_session: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    pub fn watches_by_session(&self, budget: &mut ListBudget) -> Result<PathsBySession, ListTooLong> {
+        let mut by_session = PathsBySession::new();
         for conn in self.conns.all() {
             let Some(session) = conn.session() else { continue };
-            let watched = in_steps::<(Arc<str>, bool)>(&self.tree, |s, last| {
-                let next = s.watches.paths_of(conn.id, last.map(|(path, _)| &**path));
-                next.take(STEP).map(|(path, is_data)| (path.clone(), is_data)).collect()
-            });
+            let watched = in_steps::<(Arc<str>, bool)>(
+                &self.tree,
+                budget,
+                |(path, _)| path.len(),
+                |s, last| {
+                    let next = s.watches.paths_of(conn.id, last.map(|(path, _)| &**path));
+                    next.take(STEP).map(|(path, is_data)| (path.clone(), is_data)).collect()
+                },
+            )?;
 
             // A session that has just reconnected may have two connections.
             let paths = by_session.entry(session).or_default();
@@ -59,7 +64,7 @@ impl ServerContext {
         }
 
         by_session.retain(|_, paths| !paths.is_empty());
-        by_session
+        Ok(by_session)
     }
 
     /// The watches of all kinds that a change of this path can fire.
@@ -87,12 +92,14 @@ impl ServerContext {
     }
 
     /// All watches, in order of path and session.
-    pub fn watches_by_path(&self) -> Vec<(Arc<str>, SessionId)> {
-        let mut all = Vec::new();
-        for (session, paths) in self.watches_by_session() {
+    pub fn watches_by_path(&self, budget: &mut ListBudget) -> Result<Vec<(Arc<str>, SessionId)>, ListTooLong> {
+        let by_session = self.watches_by_session(budget)?;
+        let mut all = Vec::with_capacity(by_session.values().map(Vec::len).sum());
+        for (session, paths) in by_session {
             all.extend(paths.into_iter().map(|path| (path, session)));
         }
-        all.sort();
-        all
+
+        all.sort_unstable();
+        Ok(all)
     }
 }
