@@ -22,7 +22,7 @@ REMEDIES = {
     for reason, level, text in re.findall(r'Reason::(\w+) => [{\s]*\(\s*(\w+),\s*"([^"]*)"', SOURCE.read_text())
 }
 
-AUTH, SASL = 100, 102
+EXISTS, AUTH, SASL = 3, 100, 102
 CLIENT_HELLO = b"\x16\x03\x01\x02\x00"
 CONNECT = frame(connect_request())
 REPEATS = 3
@@ -202,6 +202,19 @@ class Reasons(RefusalTest):
     def test_too_much_memory(self):
         server = self.start(clientMemoryLimitInKb=16_384, maxSessionTimeout=600_000)
         self.ask_without_reading(server, 600_000)
+        self.assert_logged(server)
+
+    def test_too_many_watches(self):
+        limit_kib = 160 << 10
+        server = self.start(memoryLimitInKb=limit_kib)
+        modest = self.ensemble.client()
+
+        with self.assertRaises((OSError, EOFError)), contextlib.closing(RawClient(server.client_port)) as client:
+            for number in range(1, 400_000):
+                client.request(number, EXISTS, string(f"/{number:01000}") + b"\1")
+
+        self.assertLess(server.resident_kib(), limit_kib)
+        self.assertIsNone(modest.exists("/lock", watch=id))
         self.assert_logged(server)
 
     def test_too_many_large_requests(self):

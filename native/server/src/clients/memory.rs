@@ -46,6 +46,8 @@ pub struct Memory {
     room: AtomicUsize,
     /// How many bytes of writes the disk and the memory can take at once.
     write_room: AtomicUsize,
+    /// How many watches the memory can take.
+    watch_room: AtomicUsize,
     used: AtomicUsize,
     /// The shared bytes of closed connections whose tasks have not ended yet. No other one is closed because of them.
     leaving: AtomicUsize,
@@ -76,6 +78,7 @@ impl Memory {
             limit,
             room: AtomicUsize::new(usize::MAX),
             write_room: AtomicUsize::new(usize::MAX),
+            watch_room: AtomicUsize::new(usize::MAX),
             used: AtomicUsize::new(0),
             leaving: AtomicUsize::new(0),
         }
@@ -111,6 +114,16 @@ impl Memory {
     /// Says how many bytes of writes may be in flight, until the next call.
     pub fn set_write_room(&self, bytes: usize) {
         self.write_room.store(bytes, Relaxed);
+    }
+
+    /// How many watches all connections may have; `usize::MAX` unless the server's memory is nearly full.
+    pub fn watch_room(&self) -> usize {
+        self.watch_room.load(Relaxed)
+    }
+
+    /// See [`Memory::watch_room`].
+    pub fn set_watch_room(&self, watches: usize) {
+        self.watch_room.store(watches, Relaxed);
     }
 
     /// Whether a connection may add to its large requests in flight. No snapshot frees the log of writes before they are

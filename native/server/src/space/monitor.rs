@@ -1,6 +1,6 @@
 //! The thread that measures the disks and the memory, and begins purges.
 
-use super::memory::{GapWatch, MemoryWatch, memory_of, memory_pace, room_for_clients};
+use super::memory::{GapWatch, MemoryWatch, memory_of, memory_pace, room_for_clients, room_for_watches};
 use super::purges::Purges;
 use super::snapshot_sizes::SnapshotSizes;
 use super::volumes::{self, Measured, Needs, Volumes};
@@ -301,11 +301,14 @@ impl Worker {
         self.sizes.refine(&self.watched.tree, plain_size, tolerated.unsigned_abs())
     }
 
-    /// Limits what client connections may hold, and how many bytes of their writes may be in flight.
+    /// Limits what client connections may hold, their watches, and how many bytes of their writes may be in flight.
     fn limit_clients(&self, on_disk: u64, resident: u64, limit: u64) {
         let clients = &self.watched.client_memory;
         let room = room_for_clients(resident, clients.used() as u64, limit);
         clients.set_room(usize::try_from(room).unwrap_or(usize::MAX));
+
+        let watches = self.watched.tree.read(|state| state.watches.len());
+        clients.set_watch_room(room_for_watches(resident, limit, watches, clients.watch_room()));
 
         // The clients of the other servers write too.
         let in_flight = (on_disk / (2 * HEADROOM_PARTS)).min(limit / MEMORY_PARTS_IN_FLIGHT);

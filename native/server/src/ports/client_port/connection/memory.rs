@@ -2,8 +2,12 @@
 
 use super::Connection;
 use crate::clients::memory::{SMALL, Usage};
+use crate::clients::refusal_log::Reason;
 use std::time::{Duration, Instant};
 use zebu_protocol::input::Input;
+use zebu_protocol::processor::read::changes_watches;
+use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::wire::client::Request;
 
 /// The most memory that a connection keeps in its lists for good.
 const LISTS_KEPT: usize = 8 << 10;
@@ -11,7 +15,27 @@ const LISTS_KEPT: usize = 8 << 10;
 /// How long it keeps more. A busy connection should not allocate them for each batch.
 const TRIM_AFTER: Duration = Duration::from_secs(1);
 
+/// A connection may always watch so many paths. That is enough for locks and elections.
+const FEW_WATCHES: usize = 100;
+
 impl Connection {
+    /// Closes the connection if this read would add to its many watches, and the server has no room for more. Clients know
+    /// what to do after a lost connection, but may not notice a missing watch. Returns whether it is closed.
+    pub(super) fn refuse_watch(&mut self, request: &Request) -> bool {
+        let room = self.context.conns.memory().watch_room();
+        if room == usize::MAX || !changes_watches(request) || matches!(request, Request::RemoveWatches { .. }) {
+            return false;
+        }
+
+        let refuses = self.context.tree.read(|state| {
+            state.watches.len() >= room && state.watches.paths_of(self.id(), None).nth(FEW_WATCHES).is_some()
+        });
+        if refuses {
+            self.refuse(Reason::TooManyWatches, "it sets many watches, and this server is short of memory");
+        }
+        refuses
+    }
+
     /// Reports how much memory this connection uses, and since when its client has hardly read anything.
     pub(super) fn report(&mut self, unread_since: Option<Instant>) {
         let usage = self.usage();

@@ -13,6 +13,10 @@ use zebu_protocol::wire::client::{Listing, Outcome, Request, put_reply, reply_fr
 
 impl Connection {
     pub(super) fn read(&mut self, xid: i32, mut request: Request) {
+        if self.refuse_watch(&request) {
+            return;
+        }
+
         let Some(session) = self.link.session() else { return };
         let (requester, tree) = (Requester { conn: self.id(), session, auth: self.link.auth() }, &self.context.tree);
         self.metrics.reads();
