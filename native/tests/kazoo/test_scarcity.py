@@ -141,6 +141,24 @@ class Scarcity(EnsembleTest):
         self.assertIn(created, range(40, 80))
         self.assertEqual(synced(ensemble.client(ensemble[1])).exists("/").numChildren, created + 1)
 
+    def test_a_burst_of_updates_does_not_fill_the_disk_of_a_follower(self):
+        ensemble = self.begin([64, None, None], syncLimit=100, **AUTOPURGE)
+        ensemble[1].stop()
+        client, value = ensemble.client(ensemble.leader()), os.urandom(500_000)
+        ensemble.start()
+        for number in range(32):
+            client.create(f"/{number}", value)
+        synced(ensemble.client(ensemble[1]))
+
+        ensemble[1].pause()
+        with self.assertRaises(BadArgumentsError):
+            for _ in range(150):
+                client.set("/0", value)
+        ensemble[1].process.send_signal(signal.SIGCONT)
+
+        self.assertGreater(client.exists("/0").version, 20, "what fits is taken")
+        self.assertEqual(synced(ensemble.client(ensemble[1])).exists("/0"), client.exists("/0"))
+
     def test_a_fast_writer_does_not_leave_a_small_follower_behind(self):
         ensemble = self.begin([100, None, None], forceSync="no", **AUTOPURGE)
         client, value = ensemble.client(ensemble[2]), os.urandom(500_000)

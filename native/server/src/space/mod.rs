@@ -55,6 +55,8 @@ pub struct Findings {
     pub after_snapshot: Zxid,
     /// How much data this server can take. `None` if that is far away.
     pub capacity: Option<Capacity>,
+    /// How many more bytes of log it can take. `None` if that is far away, or if it can always make room.
+    pub log_limit: Option<NonZeroU64>,
     /// The bytes of writes per second with which this server keeps up as a follower. `None` if its log has plenty of room.
     pub write_rate: Option<NonZeroU64>,
     /// The bytes of writes per second that leave enough time for early snapshots, purges and measurements, and for the

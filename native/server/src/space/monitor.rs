@@ -321,6 +321,10 @@ impl Worker {
         let room = disks.iter().map(|one| one.disk.log_room()).min().unwrap_or(u64::MAX);
         self.watched.backlog.set_log_room(room);
 
+        // In steps, so that it is not reported after each write.
+        let log_limit = disks.iter().filter_map(|one| one.outlook.log_limit).min();
+        self.findings.log_limit = log_limit.and_then(|bytes| NonZeroU64::new((bytes + 1).next_multiple_of(OVERSHOOT)));
+
         let mut rate = room / 2;
         if self.findings.advice == SnapshotAdvice::Now {
             rate = rate.min((allowance + MIN_ALLOWANCE).saturating_mul(ALLOWANCES_PER_SECOND));
@@ -351,7 +355,9 @@ impl Worker {
         drop(state);
         space.changed.notify_all();
 
-        let news = |findings: &Findings| (findings.shortage(), findings.advice, findings.capacity, findings.write_rate);
+        let news = |findings: &Findings| {
+            (findings.shortage(), findings.advice, findings.capacity, findings.log_limit, findings.write_rate)
+        };
         if news(&findings) != news(before) || findings.advice == SnapshotAdvice::Now || findings.is_memory_high {
             (self.watched.wake_owner)();
         }

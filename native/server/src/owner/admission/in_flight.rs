@@ -1,11 +1,11 @@
-//! How much the writes that a leader has taken will add to its tree.
+//! The writes that a leader has taken, and that its tree or a follower's log doesn't have yet.
 
 use std::collections::VecDeque;
 use zebu_protocol::id::Zxid;
 
-/// The bytes of the growing writes that are not committed yet.
+/// The bytes of the writes that have not arrived yet.
 #[derive(Debug, Default)]
-pub(super) struct GrowthInFlight {
+pub(super) struct InFlight {
     /// The last transaction of each batch, and its bytes.
     batches: VecDeque<(Zxid, u64)>,
     /// The bytes of the batch that the core has not seen yet.
@@ -13,7 +13,7 @@ pub(super) struct GrowthInFlight {
     bytes: u64,
 }
 
-impl GrowthInFlight {
+impl InFlight {
     pub fn bytes(&self) -> u64 {
         self.bytes
     }
@@ -24,14 +24,14 @@ impl GrowthInFlight {
         self.bytes += bytes;
     }
 
-    /// The core has made transactions of that batch, up to `last`.
-    pub fn end_batch(&mut self, last: Zxid, committed: Zxid) {
+    /// The core has made transactions of that batch, up to `last`. Those up to `arrived` no longer count.
+    pub fn end_batch(&mut self, last: Zxid, arrived: Zxid) {
         if self.coming > 0 {
             self.batches.push_back((last, std::mem::take(&mut self.coming)));
         }
 
         // The next leader may have removed a transaction.
-        while let Some((_, bytes)) = self.batches.pop_front_if(|(zxid, _)| *zxid <= committed || *zxid > last) {
+        while let Some((_, bytes)) = self.batches.pop_front_if(|(zxid, _)| *zxid <= arrived || *zxid > last) {
             self.bytes -= bytes;
         }
     }
@@ -43,7 +43,7 @@ mod tests {
 
     #[test]
     fn writes_count_until_they_are_committed_or_removed() {
-        let mut growth = GrowthInFlight::default();
+        let mut growth = InFlight::default();
         for (last, bytes) in [(2, 100), (4, 20), (6, 3)] {
             growth.add(bytes);
             growth.end_batch(Zxid(last), Zxid(1));

@@ -7,6 +7,7 @@ mod apache_leader;
 mod growth;
 mod in_flight;
 mod reports;
+mod unacknowledged;
 
 use super::Outputs;
 use crate::context::OwnerRequest;
@@ -15,7 +16,7 @@ use crate::space::{Findings, Restriction, Shortage, SnapshotAdvice};
 use crate::store::shared_tree::SharedTree;
 use crate::support::mailbox::{BATCH_BYTES, OwnerMessage, packet_weight};
 use apache_leader::ApacheLeader;
-use in_flight::GrowthInFlight;
+use in_flight::InFlight;
 use reports::{Report, Reports};
 use std::num::NonZeroU64;
 use zebu_protocol::effect::Serving;
@@ -47,8 +48,8 @@ pub struct Admission {
     /// What the monitor was last told about the learners.
     log_needed_after: Option<Zxid>,
     reports: Reports,
-    /// Counted only while a follower has reported a capacity.
-    growth: GrowthInFlight,
+    /// The growing writes that are not committed. Counted only while a follower has reported a capacity.
+    growth: InFlight,
     apache_leader: ApacheLeader,
 }
 
@@ -78,6 +79,7 @@ impl Admission {
 
         self.taken = batch.iter().map(weight).sum();
         self.is_behind = self.taken >= BATCH_BYTES;
+        self.reports.unacknowledged.add(batch, self.taken as u64);
     }
 
     /// To be called when the effects of the batch are carried out. It may wait briefly for a measurement.
@@ -91,6 +93,7 @@ impl Admission {
 
         let history = &server.peer().state().history;
         self.growth.end_batch(history.last(), history.committed());
+        self.reports.unacknowledged.end_batch(history.last());
 
         let log_needed_after = outputs.quorum.as_ref().and_then(Quorum::log_needed_after);
         if std::mem::replace(&mut self.log_needed_after, log_needed_after) != log_needed_after {
@@ -105,7 +108,12 @@ impl Admission {
         let server = outputs.context.cfg.id;
         let shortage =
             self.findings.shortage().map(|(restriction, resource)| Shortage { restriction, resource, server });
-        let own = Report { shortage, capacity: self.findings.capacity, write_rate: self.write_rate() };
+        let own = Report {
+            shortage,
+            capacity: self.findings.capacity,
+            log_limit: self.findings.log_limit,
+            write_rate: self.write_rate(),
+        };
 
         let data = || outputs.context.tree.read(|state| state.tree.snapshot_size()) + self.growth.bytes();
         let Report { shortage: in_force, write_rate, .. } =

@@ -1,19 +1,22 @@
 //! Servers tell each other about shortages. A follower reports its own, and the leader tells all learners the worst one.
 //!
 //! A follower that is behind would notice its shortage only after the others have committed too much. So it also reports
-//! how much data it can take, and the leader compares that with its own tree. And it reports how fast it can take
-//! writes; the leader tells all learners the lowest rate, and each server holds its clients to it.
+//! how much data it can take, and the leader compares that with its own tree. It reports how much log it can take, and
+//! the leader compares that with what it has not acknowledged. And it reports how fast it can take writes; the leader tells
+//! all learners the lowest rate, and each server holds its clients to it.
 //!
 //! The packets have types that Apache's server doesn't use, and only Zebu servers get them. Each has a number in place of
 //! its zxid. It is sent when that changes, so never while all servers have plenty of room.
 
 use super::Batch;
+use super::unacknowledged::Unacknowledged;
 use crate::context::OwnerRequest;
 use crate::peers::quorum::Quorum;
 use crate::space::{Capacity, Restriction, Shortage};
 use crate::support::mailbox::OwnerMessage;
 use std::collections::BTreeMap;
 use std::num::NonZeroU64;
+use zebu_live::checkup::Resource;
 use zebu_protocol::id::{ConnId, ServerId, Zxid};
 use zebu_protocol::input::Input;
 use zebu_protocol::wire::peer::PeerMsg;
@@ -23,6 +26,7 @@ use zebu_protocol::zab::{Peer, Role};
 const SHORTAGE: i32 = 0x5a42_5301;
 const CAPACITY: i32 = 0x5a42_5302;
 const WRITE_RATE: i32 = 0x5a42_5303;
+const LOG_LIMIT: i32 = 0x5a42_5304;
 
 /// The write rate during a long sync. Faster clients would outrun the learner, or write more log than the leader can
 /// keep for it.
@@ -33,6 +37,8 @@ const SYNC_RATE: NonZeroU64 = NonZeroU64::new(16 << 20).unwrap();
 pub(super) struct Report {
     pub shortage: Option<Shortage>,
     pub capacity: Option<Capacity>,
+    /// How many more bytes of log it can take.
+    pub log_limit: Option<NonZeroU64>,
     /// The bytes of writes per second that it can take.
     pub write_rate: Option<NonZeroU64>,
 }
@@ -42,6 +48,7 @@ pub(super) struct Report {
 pub(super) struct Reports {
     received: BTreeMap<ConnId, Report>,
     sent: BTreeMap<ConnId, Report>,
+    pub unacknowledged: Unacknowledged,
 }
 
 impl Reports {
@@ -56,7 +63,8 @@ impl Reports {
             match *kind {
                 SHORTAGE => report.shortage = Shortage::decode(zxid.0),
                 CAPACITY => report.capacity = Capacity::decode(zxid.0),
-                WRITE_RATE => report.write_rate = u64::try_from(zxid.0).ok().and_then(NonZeroU64::new),
+                WRITE_RATE => report.write_rate = decode(*zxid),
+                LOG_LIMIT => report.log_limit = decode(*zxid),
                 _ => return true,
             }
             replace(&mut self.received, *conn, report);
@@ -79,11 +87,12 @@ impl Reports {
         peer: &Peer,
         quorum: Option<&Quorum<OwnerRequest>>,
     ) -> Report {
-        let alone = Report { shortage: own.shortage, capacity: None, write_rate: pace };
+        let alone = Report { shortage: own.shortage, write_rate: pace, ..Report::default() };
         let Some(quorum) = quorum else { return alone };
 
         let sync_rate = quorum.log_needed_after().and(Some(SYNC_RATE));
         if own == Report::default() && sync_rate.is_none() && self.received.is_empty() && self.sent.is_empty() {
+            self.unacknowledged = Unacknowledged::default();
             return alone;
         }
 
@@ -91,16 +100,22 @@ impl Reports {
         self.received.retain(|conn, _| open.contains_key(conn));
         self.sent.retain(|conn, _| open.contains_key(conn));
 
-        // An observer never keeps the ensemble from writing.
+        // An observer never keeps the ensemble from writing, and acknowledges nothing.
+        let voters = open.iter().filter(|(_, server)| peer.members().is_voter(**server));
+        let has_limit = |conn: &ConnId| self.received.get(conn).is_some_and(|report| report.log_limit.is_some());
+        let limited = voters.clone().map(|(conn, _)| *conn).filter(has_limit).collect();
+        self.unacknowledged.follow(&limited, peer.state().history.last());
+
         let me = peer.state().config.id;
         let counts = |shortage: &Shortage| shortage.server != me && peer.members().is_voter(shortage.server);
-        let others = open.iter().filter_map(|(conn, server)| self.received.get(conn)?.shortage_with(&data, *server));
+        let others = open.iter().filter_map(|(conn, server)| {
+            self.received.get(conn)?.shortage_with(&data, self.unacknowledged.bytes(*conn), *server)
+        });
         let shortage = others.filter(counts).max().max(own.shortage);
 
-        let voters = open.iter().filter(|(_, server)| peer.members().is_voter(**server));
         let rates = voters.filter_map(|(conn, _)| self.received.get(conn)?.write_rate);
         let write_rate = rates.chain(sync_rate).chain(pace).min();
-        let in_force = Report { shortage, capacity: None, write_rate };
+        let in_force = Report { shortage, write_rate, ..Report::default() };
 
         let news = if matches!(peer.role(), Role::Leading(_)) { in_force } else { own };
         for (conn, _) in open.into_iter().filter(|(_, server)| is_ready(peer, *server)) {
@@ -120,21 +135,33 @@ impl Reports {
 }
 
 impl Report {
-    /// What `server` is short of, or will be when it has all the data.
-    fn shortage_with(&self, data: impl Fn() -> u64, server: ServerId) -> Option<Shortage> {
+    /// What `server` is short of, or will be when it has all the data and has logged the `unacknowledged` bytes.
+    fn shortage_with(&self, data: impl Fn() -> u64, unacknowledged: u64, server: ServerId) -> Option<Shortage> {
         let outgrown = self.capacity.filter(|capacity| data() > capacity.bytes);
         let coming = |Capacity { resource, .. }| Shortage { restriction: Restriction::Growth, resource, server };
-        self.shortage.or(outgrown.map(coming))
+
+        let is_log_full = self.log_limit.is_some_and(|limit| unacknowledged > limit.get());
+        let of_log = Shortage { restriction: Restriction::Updates, resource: Resource::Disk, server };
+        self.shortage.or(outgrown.map(coming)).max(is_log_full.then_some(of_log))
     }
 
     /// The type and the number of each packet.
-    fn packets(&self) -> [(i32, i64); 3] {
+    fn packets(&self) -> [(i32, i64); 4] {
         [
             (CAPACITY, Capacity::encode(self.capacity)),
-            (WRITE_RATE, self.write_rate.and_then(|rate| i64::try_from(rate.get()).ok()).unwrap_or(0)),
+            (LOG_LIMIT, encode(self.log_limit)),
+            (WRITE_RATE, encode(self.write_rate)),
             (SHORTAGE, Shortage::encode(self.shortage)),
         ]
     }
+}
+
+fn encode(bytes: Option<NonZeroU64>) -> i64 {
+    bytes.and_then(|bytes| i64::try_from(bytes.get()).ok()).unwrap_or(0)
+}
+
+fn decode(number: Zxid) -> Option<NonZeroU64> {
+    u64::try_from(number.0).ok().and_then(NonZeroU64::new)
 }
 
 /// Returns the report before.

@@ -62,6 +62,8 @@ pub(super) struct Outlook {
     pub headroom: i64,
     /// About how many bytes of new data fit. `None` if the disk is ample, or has only logs.
     pub growth: Option<u64>,
+    /// How many bytes of log fit, however slowly they come. `None` if snapshots and purges can always make room.
+    pub log_limit: Option<u64>,
 }
 
 /// Some snapshots in a row, each followed by a purge.
@@ -76,8 +78,12 @@ struct Plan {
 impl Disk {
     /// Whether so much is free that the files don't matter.
     pub fn is_ample(&self) -> bool {
-        let steps = self.retain.min(MAX_STEPS) as i64 + 2;
-        self.free > steps * self.snapshot + self.floor() + MAX_CUSHION
+        self.free > self.room_for_snapshots() + MAX_CUSHION
+    }
+
+    /// The space for the snapshots that a purge keeps, for the next one, and for as much log.
+    fn room_for_snapshots(&self) -> i64 {
+        (self.retain.min(MAX_STEPS) as i64 + 2) * self.snapshot + self.floor()
     }
 
     /// The free space that growth needs.
@@ -149,7 +155,15 @@ impl Disk {
             headroom: margins.map(|(_, margin)| margin).filter(|margin| *margin >= 0).min().unwrap_or(0),
             // Each new byte is logged, and needs room in one and a half snapshots.
             growth: (self.snapshot > 0 && !self.is_ample()).then_some(above_growth.max(0).unsigned_abs() * 2 / 5),
+            log_limit: self.log_limit(purges, purged),
         }
+    }
+
+    fn log_limit(&self, purges: bool, purged: i64) -> Option<u64> {
+        let files: i64 = self.snapshots.iter().chain(&self.logs).map(|(_, bytes)| bytes).sum();
+        let can_make_room = purges && self.free + files > self.room_for_snapshots();
+        let room = (purged - self.snapshot).min(self.free) - self.floor();
+        (self.has_logs && !can_make_room && !self.is_ample()).then_some(room.max(0).unsigned_abs())
     }
 
     /// The plan that ends with the most free space, among those that are worthwhile and leave the reserve alone.
