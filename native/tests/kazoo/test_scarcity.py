@@ -239,6 +239,21 @@ class Scarcity(EnsembleTest):
         self.assertEqual(["The list is too long" in answer for answer in answers()], [True] * 6)
         self.assertLess(peak_kib(server), limit_kib)
 
+    def test_the_gaps_that_updates_leave_are_closed_also_after_a_start(self):
+        limit_kib, rng = 160 << 10, random.Random(1)
+        server = self.begin([None], memoryLimitInKb=limit_kib, forceSync="no", snapCount=1_000_000)[1]
+        filler = Filler(self.ensemble.client(), 12_000, 50)
+        filler.fill()
+
+        for path in rng.sample(filler.created, len(filler.created) * 2 // 3):
+            filler.client.set(path, filler.value[: rng.randrange(6000, 10_000)])
+        wait_for("the gaps are closed", lambda: server.resident_kib() < limit_kib * 0.78)
+
+        server.kill()
+        self.ensemble.start()
+        wait_for("they are closed again", lambda: server.resident_kib() < limit_kib * 0.78)
+        self.assertLess(peak_kib(server), limit_kib)
+
     def test_a_follower_replaces_a_tree_that_fills_its_memory(self):
         limit_kib = 256 << 10
         ensemble = self.begin([None, None, None], memoryLimitInKb=limit_kib, forceSync="no")

@@ -36,11 +36,11 @@ use crate::support::memory_limit;
 use crate::support::task;
 use crate::tls::PortTls;
 use listeners::{choose_client_ports, open_client_ports, open_peer_ports};
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
+use std::{io, thread};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
@@ -76,7 +76,7 @@ impl Prepared {
         let descriptors = Descriptors::reserve();
 
         let metrics = Arc::new(Metrics::new());
-        let (dirs, recovered) = read_data(&cfg, &metrics)?;
+        let (dirs, recovered) = read_data_in_thread(&cfg, &metrics)?;
         let lineage = lineage::read(&dirs.snapshots).map_err(RecoveryError::File)?;
         let members = open_members(&mut cfg, &dirs, &recovered, &lineage).map_err(RecoveryError::File)?;
         let last_snapshot = LastSnapshot::found(&dirs.snapshots, recovered.snapshot);
@@ -159,7 +159,7 @@ impl Prepared {
         let (lineage_writer, writing) = LineageWriter::new(self.dirs.snapshots.clone());
         let lineage_written = self.clients.spawn(task::boxed(writing));
         let (ended, end) = oneshot::channel();
-        let owner = std::thread::Builder::new().name("zebu-owner".into()).spawn(move || {
+        let owner = thread::Builder::new().name("zebu-owner".into()).spawn(move || {
             // If there is no receiver, the process is already ending.
             let _ = ended.send(self.owner.run(readers, lineage_writer));
         })?;
@@ -274,6 +274,16 @@ fn announce(cfg: &ZooCfg, findings: &[Finding]) {
     for remark in cfg.remarks.iter().chain(&open_acls).chain(&warnings(&cfg.file, findings)) {
         warn!("{file}: {remark}");
     }
+}
+
+/// The allocator keeps pages for each thread until it ends. The owner thread could never use the gaps that the replay has
+/// left in the pages of this one.
+fn read_data_in_thread(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), ServeError> {
+    thread::scope(|scope| {
+        let reading =
+            thread::Builder::new().name("zebu-start".into()).spawn_scoped(scope, || read_data(cfg, metrics))?;
+        reading.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    })
 }
 
 /// Locks the data directories and recovers their content.
