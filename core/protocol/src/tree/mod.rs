@@ -11,6 +11,7 @@ mod containers_ttl;
 mod counters;
 #[cfg(any(test, target_arch = "wasm32"))]
 mod crc32;
+mod defragmentation;
 #[doc(hidden)]
 pub mod digest;
 mod digest_check;
@@ -37,6 +38,8 @@ mod walk;
 pub use acl_lists::AclLists;
 pub use apply::Applied;
 pub use counters::{Counter, HighCounter};
+#[doc(hidden)]
+pub use defragmentation::Defragmentation;
 pub use digest_check::{DigestCheck, DigestMismatch};
 pub use digest_log::DigestLog;
 pub use loader::TreeLoader;
@@ -215,14 +218,6 @@ impl Tree {
     #[doc(hidden)]
     pub fn size_of_paths(&self) -> u64 {
         self.path_bytes
-    }
-
-    /// Takes a short step of moving the znodes to newly allocated memory, which closes the gaps that deleted ones have
-    /// left. `left` is `usize::MAX` at first, and then the result of the step before, until that is 0. The tree may change
-    /// between two steps.
-    #[doc(hidden)]
-    pub fn defragment(&mut self, left: usize) -> usize {
-        self.nodes.reallocate(left)
     }
 
     /// The node at a path. The empty path is the root.

@@ -3,6 +3,7 @@
 //! Both the tree and the leader's preparation use these rules, so that the leader knows what applying a transaction
 //! will do.
 
+use super::defragmentation::FilledPages;
 use super::digest;
 use crate::collections::Names;
 pub use crate::config::OwnerKinds;
@@ -12,6 +13,7 @@ use crate::wire::snapshot_body::StatPersisted;
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 use bytes::Bytes;
+use core::{mem, ptr};
 use once_cell::race::OnceBox;
 
 /// The stored owner of a container.
@@ -394,7 +396,7 @@ impl Node {
 
     /// Sets everything that depends on the data, except `bytes`.
     fn place_data(&mut self, path: &str, data: Option<&Bytes>) {
-        let old = self.extra.as_mut().map(|extra| core::mem::take(&mut extra.data)).unwrap_or_default();
+        let old = self.extra.as_mut().map(|extra| mem::take(&mut extra.data)).unwrap_or_default();
         self.data = match data.map(|data| (data, u8::try_from(data.len()))) {
             None => DataPlace::Nowhere,
             Some((_, Ok(len))) => DataPlace::AfterPath(len),
@@ -408,31 +410,33 @@ impl Node {
         };
     }
 
-    /// Moves its parts to newly allocated memory, except those that a read or a snapshot shares. Returns about how many
-    /// bytes that were.
-    pub(super) fn reallocate(&mut self) -> usize {
-        self.bytes = self.bytes.clone();
-        let Some(extra) = &mut self.extra else { return self.bytes.len() };
-        let mut moved = core::mem::take(&mut **extra);
-        let mut bytes = self.bytes.len();
+    /// Moves its parts to newly allocated memory, except data that a read or a snapshot shares. Returns how many bytes of
+    /// data and names that were.
+    pub(super) fn reallocate(&mut self, filled: &mut FilledPages) -> usize {
+        filled.relocate(&mut self.bytes, |bytes| bytes.as_ptr().addr(), |bytes| bytes.clone());
+        let Some(extra) = &mut self.extra else { return 0 };
+        filled.relocate(extra, |extra| ptr::from_ref::<Extra>(extra).addr(), |extra| Box::new(mem::take(&mut **extra)));
+        let mut bytes = 0;
 
-        if moved.data.len() <= MAX_REALLOCATED && moved.data.is_unique() {
-            moved.data = Bytes::copy_from_slice(&moved.data);
-            bytes += moved.data.len();
+        if extra.data.len() <= MAX_REALLOCATED
+            && extra.data.is_unique()
+            && filled.relocate(&mut extra.data, |data| data.as_ptr().addr(), |data| Bytes::copy_from_slice(data))
+        {
+            bytes += extra.data.len();
         }
+
         // A wide parent would take long, and its names lie close together anyway.
-        if let Some(names) = moved.children.as_mut().filter(|names| names.block(1).is_none()) {
-            *names = Arc::new(names.iter().collect());
+        if let Some(names) = extra.children.as_mut().filter(|names| names.block(1).is_none())
+            && filled.relocate(names, |names| Arc::as_ptr(names).addr(), |names| Arc::new(names.iter().collect()))
+        {
             bytes += names.bytes();
         }
-
-        self.extra = Some(Box::new(moved));
         bytes
     }
 
     /// Sets another ACL. Returns the old key.
     pub(crate) fn put_acl(&mut self, key: i64) -> i64 {
-        core::mem::replace(&mut self.acl, key)
+        mem::replace(&mut self.acl, key)
     }
 }
 

@@ -22,10 +22,6 @@ const REFILL_STEP: usize = 16;
 /// The same while the table is nearly empty. Then most numbers touch a new page of memory, which takes far longer.
 const FIRST_REFILL_STEP: usize = 2;
 
-/// The bytes that one step reallocates. Each node counts as so many more, for the time that it takes.
-const REALLOCATED_PER_STEP: usize = 1 << 20;
-const REALLOCATION_OVERHEAD: usize = 512;
-
 /// A set of nodes with different paths.
 #[derive(Clone, Default)]
 pub(super) struct NodeTable {
@@ -72,19 +68,9 @@ impl NodeTable {
         numbers.map(|number| Some(at(&self.chunks, *number?)))
     }
 
-    fn at_mut(&mut self, number: u32) -> &mut Node {
+    /// The numbers go from 0 to [`NodeTable::len`].
+    pub(super) fn at_mut(&mut self, number: u32) -> &mut Node {
         &mut self.chunks[number as usize / CHUNK][number as usize % CHUNK]
-    }
-
-    /// Calls [`Node::reallocate`] for some nodes whose numbers are below `end`, and returns the `end` for the next step.
-    /// A removal gives a node a lower number, so none is missed.
-    pub(super) fn reallocate(&mut self, end: usize) -> usize {
-        let (mut end, mut bytes) = (end.min(self.len), 0);
-        while end > 0 && bytes < REALLOCATED_PER_STEP {
-            end -= 1;
-            bytes += REALLOCATION_OVERHEAD + self.at_mut(end as u32).reallocate();
-        }
-        end
     }
 
     #[cfg(feature = "checkpoint")]
@@ -260,37 +246,6 @@ mod tests {
             for path in (0..paths).map(|n| format!("/{n}")) {
                 assert_eq!(nodes.get(&path).map(Node::acl_key), plain.get(&path).copied(), "{path}");
             }
-        }
-    }
-
-    #[test]
-    fn reallocation_moves_every_node_and_changes_none() {
-        let (mut nodes, count) = (NodeTable::default(), 6000);
-        let data = |n: usize| bytes::Bytes::from(alloc::vec![n as u8; 1 + n % 600]);
-        for n in 0..count {
-            let mut node = Node::new(&format!("/{n}"), Some(&data(n)), 1, StatPersisted::default(), OwnerKinds::Plain);
-            (0..n % 3).for_each(|child| assert!(node.children_mut().insert(&format!("{child}"))));
-            nodes.insert(node);
-        }
-        let state = |nodes: &NodeTable, n: usize| {
-            let node = nodes.get(&format!("/{n}")).expect("is there");
-            (node.data_slice().map(<[u8]>::as_ptr), (node.digest(), node.stat()))
-        };
-        let before: Vec<_> = (0..count).map(|n| state(&nodes, n)).collect();
-
-        // A removal moves the last node to a place that the next steps reach, where it may get its old address again.
-        let (mut end, mut removed) = (count, 0);
-        while end > 0 {
-            end = nodes.reallocate(end);
-            nodes.remove(&format!("/{removed}"));
-            removed += 1;
-        }
-
-        assert!(removed > 2, "it takes steps");
-        for (n, (address, content)) in before.into_iter().enumerate().take(count - removed).skip(removed) {
-            assert_ne!(state(&nodes, n).0, address, "{n}");
-            assert_eq!(state(&nodes, n).1, content);
-            assert_eq!(nodes.get(&format!("/{n}")).and_then(Node::data_now), Some(data(n)));
         }
     }
 

@@ -3,6 +3,7 @@
 //! Every change of a node goes through here, so none can be missed.
 
 use super::Node;
+use super::defragmentation::FilledPages;
 use super::node_table::NodeTable;
 use super::walk::has_passed;
 use crate::id::Zxid;
@@ -74,9 +75,9 @@ impl Nodes {
         Some(node)
     }
 
-    /// See [`NodeTable::reallocate`]. It changes nothing that a snapshot has.
-    pub(super) fn reallocate(&mut self, end: usize) -> usize {
-        self.table.reallocate(end)
+    /// Calls [`Node::reallocate`] for the node with this number. That changes nothing that a snapshot has.
+    pub(super) fn reallocate(&mut self, number: usize, filled: &mut FilledPages) -> usize {
+        self.table.at_mut(number as u32).reallocate(filled)
     }
 
     /// From now on keeps old versions, up to `limit` bytes.

@@ -112,7 +112,7 @@ impl Replay {
         self.tail.push_back((txn, entry));
     }
 
-    /// The tree so far, for [`Tree::defragment`].
+    /// The tree so far, for a [`super::Defragmentation`].
     #[doc(hidden)]
     pub fn tree_mut(&mut self) -> &mut Tree {
         &mut self.tree

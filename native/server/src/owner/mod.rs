@@ -5,7 +5,7 @@ mod admission;
 mod busy_poll;
 mod counter_warnings;
 pub mod cut_links;
-mod defragmentation;
+mod defragmenter;
 mod foreign_data;
 mod latency;
 mod leaderless;
@@ -28,7 +28,7 @@ use admission::Admission;
 use busy_poll::BusyPoll;
 use counter_warnings::CounterWarnings;
 use cut_links::CutLinks;
-use defragmentation::Defragmentation;
+use defragmenter::Defragmenter;
 use foreign_data::ForeignDataLog;
 use latency::LatencyTracker;
 use leaderless::Leaderless;
@@ -99,7 +99,7 @@ pub fn run(
         busy_poll: BusyPoll::new(context.cfg.busy_poll),
         snapshots: SnapshotSchedule::default(),
         admission: Admission::default(),
-        defragmentation: Defragmentation::new(Instant::now()),
+        defragmenter: Defragmenter::new(Instant::now()),
         halted: None,
         stop_by: None,
         is_killed: false,
@@ -133,7 +133,7 @@ struct Owner<'a> {
     busy_poll: BusyPoll,
     snapshots: SnapshotSchedule,
     admission: Admission,
-    defragmentation: Defragmentation,
+    defragmenter: Defragmenter,
     halted: Option<HaltReason>,
     /// The latest time to stop, once a shutdown was requested.
     stop_by: Option<time::Instant>,
@@ -168,7 +168,7 @@ impl Owner<'_> {
         let deadline = self.server.next_deadline().map(|(at, _)| at);
         let wake_at = [deadline, self.readers.deadline(), self.stop_by].into_iter().flatten().min();
         let wake_at = wake_at.map(|at| context.clock.std_instant(at));
-        let wake_at = wake_at.into_iter().chain(self.defragmentation.deadline()).min();
+        let wake_at = wake_at.into_iter().chain(self.defragmenter.deadline()).min();
         self.runtime.block_on(self.busy_poll.ready(&context.owner, wake_at, &mut self.timer));
         self.process(deadline);
     }
@@ -210,7 +210,7 @@ impl Owner<'_> {
         self.busy_poll.end_batch(self.server.peer().server_state(), history.after(history.committed()));
         self.readers.flush(&self.server, now.mono);
         self.admission.end_batch(&self.server, outputs);
-        self.defragmentation.end_batch(self.admission.findings(), &context.tree);
+        self.defragmenter.end_batch(self.admission.findings(), &context.tree);
 
         while let Some(request) = requests.pop().filter(|_| self.halted.is_none()) {
             match request {

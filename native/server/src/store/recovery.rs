@@ -23,7 +23,7 @@ use zebu_protocol::disk::txn_log::{HEADER_SIZE, LogEnd, LogScanner};
 use zebu_protocol::id::{Epoch, Zxid};
 use zebu_protocol::server::Recovered;
 use zebu_protocol::tree::replay::{Replay, Replayed};
-use zebu_protocol::tree::{DigestCheck, DigestMismatch, Tree};
+use zebu_protocol::tree::{Defragmentation, DigestCheck, DigestMismatch, Tree};
 use zebu_protocol::wire::txn::Txn;
 use zebu_protocol::zab::disk_integrity::DiskIntegrity;
 
@@ -291,9 +291,9 @@ fn replay(
 /// Closes the gaps that the deletes in the log have left, as the server did when it wrote that log.
 fn defragment(tree: &mut Tree, resident: u64) {
     // Without gaps, it would only take more memory for a moment.
-    let mut left = if resident > memory_of(tree) / 4 * 5 { tree.len() } else { 0 };
-    while left > 0 {
-        left = tree.defragment(left);
+    if resident > memory_of(tree) / 4 * 5 {
+        let mut pass = Defragmentation::default();
+        while pass.step(tree) {}
     }
 }
 

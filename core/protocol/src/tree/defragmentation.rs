@@ -1,0 +1,108 @@
+//! Closes the gaps that deleted znodes have left in the memory.
+//!
+//! An allocator fills the gaps in its pages before it takes new ones. So if all znodes move to newly allocated memory, some
+//! pages become full, and the others become empty. No result depends on where a znode is.
+
+use super::Tree;
+use foldhash::fast::FixedState;
+use hashbrown::HashSet;
+
+/// The size of the allocator's smallest pages.
+const PAGE: usize = 64 << 10;
+
+/// The bytes that one step moves. Each znode counts as so many more, for the time that it takes.
+const STEP_BYTES: usize = 1 << 20;
+const ZNODE_BYTES: usize = 512;
+
+/// One pass over a tree.
+#[derive(Debug)]
+pub struct Defragmentation {
+    /// The nodes with lower numbers are not reached yet. A removal only lowers a number, so none is missed.
+    left: usize,
+    filled: FilledPages,
+}
+
+/// The pages that the allocator has given out during a pass.
+#[derive(Debug, Default)]
+pub(super) struct FilledPages(HashSet<usize, FixedState>);
+
+impl Default for Defragmentation {
+    fn default() -> Defragmentation {
+        Defragmentation { left: usize::MAX, filled: FilledPages::default() }
+    }
+}
+
+impl Defragmentation {
+    /// Takes a short step, and returns whether more follow. The tree may change between two steps.
+    pub fn step(&mut self, tree: &mut Tree) -> bool {
+        self.left = self.left.min(tree.len());
+
+        let mut bytes = 0;
+        while self.left > 0 && bytes < STEP_BYTES {
+            self.left -= 1;
+            bytes += ZNODE_BYTES + tree.nodes.reallocate(self.left, &mut self.filled);
+        }
+        self.left > 0
+    }
+}
+
+impl FilledPages {
+    /// Replaces a value by its `copy`, unless that would leave a new gap in a filled page. Returns whether it did.
+    pub(super) fn relocate<T>(&mut self, value: &mut T, address: fn(&T) -> usize, copy: fn(&mut T) -> T) -> bool {
+        let moves = !self.0.contains(&(address(value) / PAGE));
+        if moves {
+            *value = copy(value);
+            self.0.insert(address(value) / PAGE);
+        }
+        moves
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::id::{SessionId, Zxid};
+    use crate::wire::record::Acl;
+    use crate::wire::txn::{Txn, TxnBody, TxnHeader};
+    use alloc::borrow::ToOwned as _;
+    use alloc::format;
+    use alloc::vec::Vec;
+
+    fn apply(tree: &mut Tree, body: TxnBody) {
+        let header = TxnHeader { session: SessionId(1), cxid: 1, zxid: Zxid(tree.applied().0 + 1), time_ms: 1 };
+        tree.apply(&Txn { header, body, digest: None });
+    }
+
+    /// Some znodes have long data, and half of them have a child.
+    fn tree_of(count: usize) -> Tree {
+        let mut tree = Tree::new();
+        for n in 0..count {
+            let path = if n % 2 == 0 { format!("/{n}") } else { format!("/{}/child", n - 1) };
+            let (data, acl) = (Some(alloc::vec![n as u8; n % 600].into()), Acl::open());
+            apply(&mut tree, TxnBody::Create { v2: false, path, data, acl, ephemeral: false, parent_cversion: -1 });
+        }
+        tree
+    }
+
+    #[test]
+    fn a_pass_moves_znodes_in_steps_and_changes_none() {
+        let (mut tree, mut expected) = (tree_of(6000), tree_of(6000));
+        let address = |tree: &Tree| tree.get("/5998/child").and_then(|node| node.data_slice()).map(<[u8]>::as_ptr);
+        let before = address(&tree);
+
+        let (mut pass, mut steps) = (Defragmentation::default(), 0);
+        while pass.step(&mut tree) {
+            assert!(steps > 0 || address(&tree) != before);
+            for tree in [&mut tree, &mut expected] {
+                apply(tree, TxnBody::Delete { path: format!("/{}/child", 2 * steps), container: false });
+            }
+            steps += 1;
+        }
+
+        let content = |tree: &Tree| -> Vec<_> {
+            tree.walk().map(|(path, node)| (path.to_owned(), node.stat(), node.data_now())).collect()
+        };
+        assert!(steps > 2);
+        assert_eq!((tree.digest(), content(&tree)), (expected.digest(), content(&expected)));
+    }
+}
