@@ -14,12 +14,17 @@ from command_line import zebu
 from ensemble import PATIENCE, Ensemble, EnsembleTest, synced, wait_for
 from kazoo.exceptions import BadArgumentsError, NodeExistsError
 from kazoo.security import make_acl
-from raw import RawClient, frame, string
+from raw import RawClient, create_record, frame, string
 from scarcity import Filler, is_refusing, mount_disk
 from test_operator import OPERATED, ask_http
 
-SET_DATA = 5
+CREATE, DELETE, SET_DATA, MULTI = 1, 2, 5, 14
+ANY_VERSION = struct.pack(">i", -1)
 AUTOPURGE = {"autopurge.purgeInterval": 1}
+
+
+def multi_of(opcode, records):
+    return b"".join(struct.pack(">i?i", opcode, False, -1) + one for one in records) + struct.pack(">i?i", -1, True, -1)
 
 
 def peak_kib(server):
@@ -254,6 +259,25 @@ class Scarcity(EnsembleTest):
         wait_for("they are closed again", lambda: server.resident_kib() < limit_kib * 0.78)
         self.assertLess(peak_kib(server), limit_kib)
 
+    def test_pipelined_multis_of_deletes_stay_below_the_memory_limit(self):
+        limit_kib, batches = 256 << 10, [range(first, first + 2000) for first in range(0, 200_000, 2000)]
+        server = self.begin([None], memoryLimitInKb=limit_kib, maxSessionTimeout=600_000)[1]
+        client = self.enterContext(contextlib.closing(RawClient(server.client_port, timeout_ms=600_000)))
+        for batch in batches:
+            client.request(1, MULTI, multi_of(CREATE, [create_record(f"/{number}", 0) for number in batch]))
+        filler = Filler(self.ensemble.client(), 100_000, 5)
+        filler.fill()
+
+        deletes = [multi_of(DELETE, [string(f"/{number}") + ANY_VERSION for number in batch]) for batch in batches]
+        with ThreadPoolExecutor(1) as pool:
+            answers = pool.submit(lambda: [client.read_answer() for _ in deletes])
+            for xid, body in enumerate(deletes, start=1):
+                client.send(xid, MULTI, body)
+            answers.result()
+
+        self.assertCountEqual(filler.client.get_children("/"), ["fill", "zookeeper"])
+        self.assertLess(peak_kib(server), limit_kib * 0.95)
+
     def test_a_follower_replaces_a_tree_that_fills_its_memory(self):
         limit_kib = 256 << 10
         ensemble = self.begin([None, None, None], memoryLimitInKb=limit_kib, forceSync="no")
@@ -291,7 +315,7 @@ class Scarcity(EnsembleTest):
         filler = Filler(self.ensemble.client(), 900_000, 1)
         for _ in range(170):
             filler.write_some()
-        update = string(filler.created[0]) + frame(filler.value) + struct.pack(">i", -1)
+        update = string(filler.created[0]) + frame(filler.value) + ANY_VERSION
 
         def write(_):
             # The server closes the connections for which it has no memory.

@@ -9,6 +9,7 @@ use crate::tree::{Node, Tree, digest, path};
 use crate::wire::record::Acl;
 use crate::wire::snapshot_body::StatPersisted;
 use crate::wire::txn::{Txn, TxnBody};
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -59,7 +60,8 @@ impl ChangeRecord {
 #[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 struct Pending {
     zxid: Zxid,
-    node: Option<ChangeRecord>,
+    /// In a box, since the table has many empty places, and one multi can delete tens of thousands of znodes.
+    node: Option<Box<ChangeRecord>>,
 }
 
 impl Pending {
@@ -152,7 +154,7 @@ impl Overlay {
     /// The znode as it will be once everything in flight is applied to `tree`.
     pub fn get(&self, tree: &Tree, path: &str) -> Option<ChangeRecord> {
         match self.nodes.get(path) {
-            Some(pending) => pending.node.clone(),
+            Some(pending) => pending.node.as_deref().cloned(),
             None => self.remaining(tree, path).map(|node| ChangeRecord::of(tree, node)),
         }
     }
@@ -346,7 +348,7 @@ impl<'a> Draft<'a> {
             self.digest = self.digest.wrapping_add(digest_moved);
         }
 
-        let (key, old) = self.overlay.set(path, Pending { zxid: self.zxid, node });
+        let (key, old) = self.overlay.set(path, Pending { zxid: self.zxid, node: node.map(Box::new) });
         if old.as_ref().is_none_or(|old| old.zxid != self.zxid) {
             self.undo.push((key, old));
         }

@@ -10,6 +10,7 @@ mod foreign_data;
 mod latency;
 mod leaderless;
 mod maintenance;
+mod multi_limit;
 mod outputs;
 mod snapshot_schedule;
 
@@ -24,6 +25,7 @@ use crate::store::shared_tree::SharedTree;
 use crate::store::thread::Records;
 use crate::stream::Readers;
 use crate::support::mailbox::{OwnerMessage, Timer};
+use crate::support::memory_limit::usable_memory;
 use admission::Admission;
 use busy_poll::BusyPoll;
 use counter_warnings::CounterWarnings;
@@ -33,6 +35,7 @@ use foreign_data::ForeignDataLog;
 use latency::LatencyTracker;
 use leaderless::Leaderless;
 use maintenance::Maintenance;
+use multi_limit::MultiLimit;
 use snapshot_schedule::SnapshotSchedule;
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
@@ -98,6 +101,7 @@ pub fn run(
         counter_warnings: CounterWarnings::default(),
         busy_poll: BusyPoll::new(context.cfg.busy_poll),
         snapshots: SnapshotSchedule::default(),
+        multi_limit: MultiLimit::new(usable_memory()),
         admission: Admission::default(),
         defragmenter: Defragmenter::new(Instant::now()),
         halted: None,
@@ -132,6 +136,7 @@ struct Owner<'a> {
     counter_warnings: CounterWarnings,
     busy_poll: BusyPoll,
     snapshots: SnapshotSchedule,
+    multi_limit: MultiLimit,
     admission: Admission,
     defragmenter: Defragmenter,
     halted: Option<HaltReason>,
@@ -168,7 +173,8 @@ impl Owner<'_> {
         let deadline = self.server.next_deadline().map(|(at, _)| at);
         let wake_at = [deadline, self.readers.deadline(), self.stop_by].into_iter().flatten().min();
         let wake_at = wake_at.map(|at| context.clock.std_instant(at));
-        let wake_at = wake_at.into_iter().chain(self.defragmenter.deadline()).min();
+        let at_once = self.multi_limit.has_next().then(Instant::now);
+        let wake_at = [wake_at, at_once, self.defragmenter.deadline()].into_iter().flatten().min();
         self.runtime.block_on(self.busy_poll.ready(&context.owner, wake_at, &mut self.timer));
         self.process(deadline);
     }
@@ -180,6 +186,7 @@ impl Owner<'_> {
         if let Some(cut_links) = &mut self.cut_links {
             cut_links.apply(&mut self.messages);
         }
+        self.multi_limit.apply(&mut self.messages);
         if self.stop_by.is_some() {
             self.messages.retain(|message| !is_client_request(message));
         }
@@ -287,6 +294,8 @@ impl Owner<'_> {
         self.server.take_quota_refusals(|path, count| {
             metrics.owner.lock().quota_exceeded_error_per_namespace.add(path, count)
         });
+
+        self.multi_limit.count_replies(self.fx.as_slice());
 
         let Owner { fx, outputs, latency, .. } = self;
         let mut records = Records::new();

@@ -60,7 +60,7 @@ impl<Q> Queue<Q> {
 }
 
 /// The approximate memory of a message.
-fn weight<Q>(message: &OwnerMessage<Q>) -> usize {
+pub fn weight<Q>(message: &OwnerMessage<Q>) -> usize {
     64 + match message {
         OwnerMessage::Input(Input::Packet { msg, .. }) => packet_weight(msg),
         OwnerMessage::Input(Input::Notification { notification, .. }) => notification.config.len(),

@@ -1,0 +1,196 @@
+//! Limits the multis that this server's clients have in flight.
+//!
+//! The other limits count the bytes of a request. But a multi of short operations needs ten times as much on the leader until
+//! it is committed, and its reply is large too. So further multis wait here, and the later requests of their connections
+//! wait behind them. For the core, that is the same as a slow network.
+
+use crate::context::OwnerRequest;
+use crate::support::mailbox::{BATCH_BYTES, OwnerMessage, weight};
+use foldhash::fast::RandomState;
+use std::collections::hash_map::Entry;
+use std::collections::{HashMap, VecDeque};
+use zebu_protocol::effect::{Effect, ToClient};
+use zebu_protocol::id::ClientConnId;
+use zebu_protocol::input::{Input, Submission};
+use zebu_protocol::wire::op::OpCode;
+
+/// The part of the usable memory that the requests may have.
+const MEMORY_PARTS: usize = 256;
+
+type Message = OwnerMessage<OwnerRequest>;
+
+/// The multis in flight, and the requests that wait.
+#[derive(Debug, Default)]
+pub struct MultiLimit {
+    limit: usize,
+    /// The bytes of each unanswered multi by connection and xid, and their sum.
+    in_flight: HashMap<(ClientConnId, i32), usize, RandomState>,
+    bytes: usize,
+    waiting: VecDeque<(ClientConnId, Submission)>,
+    /// How many of those each connection has.
+    waiting_of: HashMap<ClientConnId, usize, RandomState>,
+}
+
+impl MultiLimit {
+    pub fn new(usable_memory: usize) -> MultiLimit {
+        MultiLimit { limit: usable_memory / MEMORY_PARTS, ..MultiLimit::default() }
+    }
+
+    /// Whether a waiting request can go into the next batch.
+    pub fn has_next(&self) -> bool {
+        self.waiting.front().is_some_and(|(_, request)| self.has_room_for(request))
+    }
+
+    /// Takes the requests that have to wait out of a batch, and adds those that no longer do.
+    pub fn apply(&mut self, batch: &mut Vec<Message>) {
+        if self.in_flight.is_empty() && self.waiting.is_empty() && !batch.iter().any(has_multi) {
+            return;
+        }
+
+        let arrived = batch.split_off(0);
+        self.release(batch);
+        for message in arrived {
+            match message {
+                OwnerMessage::Input(Input::Submit { conn, request }) => batch.extend(self.submit(conn, request)),
+                other => batch.push(other),
+            }
+        }
+    }
+
+    /// Notices the replies among the effects of a batch.
+    pub fn count_replies(&mut self, effects: &[Effect]) {
+        if self.in_flight.is_empty() {
+            return;
+        }
+
+        for effect in effects {
+            if let Effect::ToClient { conn, msg: ToClient::Reply { xid, .. } } = effect {
+                self.bytes -= self.in_flight.remove(&(*conn, *xid)).unwrap_or(0);
+            }
+        }
+    }
+
+    fn release(&mut self, batch: &mut Vec<Message>) {
+        let mut bytes = 0;
+        while bytes < BATCH_BYTES
+            && self.has_next()
+            && let Some((conn, request)) = self.waiting.pop_front()
+        {
+            if let Entry::Occupied(mut count) = self.waiting_of.entry(conn) {
+                *count.get_mut() -= 1;
+                if *count.get() == 0 {
+                    count.remove();
+                }
+            }
+
+            let message = self.admit(conn, request);
+            bytes += weight(&message);
+            batch.push(message);
+        }
+    }
+
+    /// `None` if the request has to wait.
+    fn submit(&mut self, conn: ClientConnId, request: Submission) -> Option<Message> {
+        if matches!(request, Submission::Gone) {
+            self.forget(conn);
+        }
+
+        let has_turn = multi_in(&request).is_none() || (self.waiting.is_empty() && self.has_room_for(&request));
+        if has_turn && !self.waiting_of.contains_key(&conn) {
+            return Some(self.admit(conn, request));
+        }
+
+        *self.waiting_of.entry(conn).or_default() += 1;
+        self.waiting.push_back((conn, request));
+        None
+    }
+
+    fn has_room_for(&self, request: &Submission) -> bool {
+        multi_in(request).is_none_or(|(_, bytes)| self.bytes == 0 || self.bytes + bytes <= self.limit)
+    }
+
+    fn admit(&mut self, conn: ClientConnId, request: Submission) -> Message {
+        if let Some((xid, bytes)) = multi_in(&request) {
+            *self.in_flight.entry((conn, xid)).or_default() += bytes;
+            self.bytes += bytes;
+        }
+        OwnerMessage::Input(Input::Submit { conn, request })
+    }
+
+    /// The client of a lost connection can't know which of its requests have arrived.
+    fn forget(&mut self, conn: ClientConnId) {
+        self.bytes -= self.in_flight.extract_if(|(own, _), _| *own == conn).map(|(_, bytes)| bytes).sum::<usize>();
+        if self.waiting_of.remove(&conn).is_some() {
+            self.waiting.retain(|(own, _)| *own != conn);
+        }
+    }
+}
+
+fn has_multi(message: &Message) -> bool {
+    matches!(message, OwnerMessage::Input(Input::Submit { request, .. }) if multi_in(request).is_some())
+}
+
+/// The xid and the size of a multi.
+fn multi_in(request: &Submission) -> Option<(i32, usize)> {
+    if let Submission::Write { xid, op: OpCode::Multi, body, .. } = request { Some((*xid, body.len())) } else { None }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use zebu_protocol::id::{SessionId, Zxid};
+    use zebu_protocol::wire::client::Response;
+
+    fn write(conn: u64, xid: i32, op: OpCode, bytes: usize) -> Message {
+        let request = Submission::Write { session: SessionId(1), xid, op, body: vec![0; bytes].into(), auth: vec![] };
+        OwnerMessage::Input(Input::Submit { conn: ClientConnId(conn), request })
+    }
+
+    fn reply(conn: u64, xid: i32) -> [Effect; 1] {
+        let msg = ToClient::Reply { xid, zxid: Zxid(1), outcome: Ok(Response::Empty) };
+        [Effect::ToClient { conn: ClientConnId(conn), msg }]
+    }
+
+    /// The xids of the writes that get through.
+    fn passed(limit: &mut MultiLimit, mut batch: Vec<Message>) -> Vec<i32> {
+        limit.apply(&mut batch);
+        let xid = |message| match message {
+            OwnerMessage::Input(Input::Submit { request: Submission::Write { xid, .. }, .. }) => Some(xid),
+            _ => None,
+        };
+        batch.into_iter().filter_map(xid).collect()
+    }
+
+    #[test]
+    fn only_multis_and_what_follows_them_wait_and_keep_their_order() {
+        let mut limit = MultiLimit::new(100 * MEMORY_PARTS);
+        let batch = vec![
+            write(1, 1, OpCode::Multi, 500),
+            write(2, 2, OpCode::Multi, 90),
+            write(2, 3, OpCode::Delete, 10),
+            write(3, 4, OpCode::Delete, 10),
+            write(3, 5, OpCode::Multi, 20),
+        ];
+        assert_eq!((passed(&mut limit, batch), limit.has_next()), (vec![1, 4], false));
+
+        limit.count_replies(&reply(1, 1));
+        assert_eq!(passed(&mut limit, vec![write(2, 6, OpCode::Delete, 10), write(1, 7, OpCode::Multi, 1)]), [2, 3, 6]);
+
+        limit.count_replies(&reply(2, 2));
+        assert_eq!(passed(&mut limit, Vec::new()), [5, 7]);
+    }
+
+    #[test]
+    fn a_lost_connection_leaves_nothing_behind() {
+        let mut limit = MultiLimit::new(100 * MEMORY_PARTS);
+        let batch = [(1, 1), (1, 2), (2, 3)].map(|(conn, xid)| write(conn, xid, OpCode::Multi, 60));
+        assert_eq!(passed(&mut limit, batch.into()), [1]);
+
+        let gone = OwnerMessage::Input(Input::Submit { conn: ClientConnId(1), request: Submission::Gone });
+        assert!(passed(&mut limit, vec![gone]).is_empty());
+        assert_eq!(passed(&mut limit, Vec::new()), [3]);
+
+        limit.count_replies(&reply(2, 3));
+        assert_eq!((limit.bytes, limit.in_flight.len(), limit.waiting_of.len()), (0, 0, 0));
+    }
+}
