@@ -4,11 +4,15 @@
 //! pages become full, and the others become empty. No result depends on where a znode is.
 
 use super::Tree;
+use core::ops::Deref;
 use foldhash::fast::FixedState;
 use hashbrown::HashSet;
 
-/// The size of the allocator's smallest pages.
-const PAGE: usize = 64 << 10;
+/// The allocator's pages for blocks of up to [`MAX_SMALL_BLOCK`] bytes, and for larger ones. With other sizes, a pass
+/// would only close fewer gaps.
+const SMALL_PAGE: usize = 64 << 10;
+const LARGE_PAGE: usize = 512 << 10;
+const MAX_SMALL_BLOCK: usize = 10 << 10;
 
 /// The bytes that one step moves. Each znode counts as so many more, for the time that it takes.
 const STEP_BYTES: usize = 1 << 20;
@@ -24,7 +28,25 @@ pub struct Defragmentation {
 
 /// The pages that the allocator has given out during a pass.
 #[derive(Debug, Default)]
-pub(super) struct FilledPages(HashSet<usize, FixedState>);
+pub(super) struct FilledPages(HashSet<Page, FixedState>);
+
+/// The page of a block.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Page {
+    Small(usize),
+    Large(usize),
+}
+
+impl Page {
+    fn of<T: ?Sized>(block: &T) -> Page {
+        let address = core::ptr::from_ref(block).addr();
+        if size_of_val(block) <= MAX_SMALL_BLOCK {
+            Page::Small(address / SMALL_PAGE)
+        } else {
+            Page::Large(address / LARGE_PAGE)
+        }
+    }
+}
 
 impl Default for Defragmentation {
     fn default() -> Defragmentation {
@@ -47,12 +69,12 @@ impl Defragmentation {
 }
 
 impl FilledPages {
-    /// Replaces a value by its `copy`, unless that would leave a new gap in a filled page. Returns whether it did.
-    pub(super) fn relocate<T>(&mut self, value: &mut T, address: fn(&T) -> usize, copy: fn(&mut T) -> T) -> bool {
-        let moves = !self.0.contains(&(address(value) / PAGE));
+    /// Replaces a pointer by one to a `copy`, unless that would leave a new gap in a filled page. Returns whether it did.
+    pub(super) fn relocate<T: Deref>(&mut self, pointer: &mut T, copy: fn(&mut T) -> T) -> bool {
+        let moves = !self.0.contains(&Page::of(&**pointer));
         if moves {
-            *value = copy(value);
-            self.0.insert(address(value) / PAGE);
+            *pointer = copy(pointer);
+            self.0.insert(Page::of(&**pointer));
         }
         moves
     }

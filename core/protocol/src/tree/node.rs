@@ -13,7 +13,7 @@ use crate::wire::snapshot_body::StatPersisted;
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 use bytes::Bytes;
-use core::{mem, ptr};
+use core::mem;
 use once_cell::race::OnceBox;
 
 /// The stored owner of a container.
@@ -413,21 +413,21 @@ impl Node {
     /// Moves its parts to newly allocated memory, except data that a read or a snapshot shares. Returns how many bytes of
     /// data and names that were.
     pub(super) fn reallocate(&mut self, filled: &mut FilledPages) -> usize {
-        filled.relocate(&mut self.bytes, |bytes| bytes.as_ptr().addr(), |bytes| bytes.clone());
+        filled.relocate(&mut self.bytes, |bytes| bytes.clone());
         let Some(extra) = &mut self.extra else { return 0 };
-        filled.relocate(extra, |extra| ptr::from_ref::<Extra>(extra).addr(), |extra| Box::new(mem::take(&mut **extra)));
+        filled.relocate(extra, |extra| Box::new(mem::take(&mut **extra)));
         let mut bytes = 0;
 
         if extra.data.len() <= MAX_REALLOCATED
             && extra.data.is_unique()
-            && filled.relocate(&mut extra.data, |data| data.as_ptr().addr(), |data| Bytes::copy_from_slice(data))
+            && filled.relocate(&mut extra.data, |data| Bytes::copy_from_slice(data))
         {
             bytes += extra.data.len();
         }
 
         // A wide parent would take long, and its names lie close together anyway.
         if let Some(names) = extra.children.as_mut().filter(|names| names.block(1).is_none())
-            && filled.relocate(names, |names| Arc::as_ptr(names).addr(), |names| Arc::new(names.iter().collect()))
+            && filled.relocate(names, |names| Arc::new(names.iter().collect()))
         {
             bytes += names.bytes();
         }
