@@ -17,6 +17,8 @@ use zebu_server::support::version;
 
 use crate::lab::files::EmbeddedLab;
 
+pub use zebu_server::support::allocator::Allocator;
+
 /// What only the program's own build knows.
 #[derive(Clone, Copy)]
 pub struct Build {
@@ -28,6 +30,8 @@ pub struct Build {
     pub scenario_messages: &'static str,
     /// The commit of the source, if it is known.
     pub commit: Option<&'static str>,
+    /// The program's allocator.
+    pub allocator: Allocator,
 }
 
 /// A ZooKeeper-compatible server, client and simulator.
@@ -116,6 +120,7 @@ pub fn main(build: Build) -> ExitCode {
 
 fn run(build: Build) -> ExitCode {
     build.commit.into_iter().for_each(version::set_commit);
+    zebu_server::support::allocator::set(build.allocator);
     let cli = program::parse_arguments();
     if !cli.command.handles_signals()
         && let Err(error) = zebu_server::platform::signals::end_like_other_processes()

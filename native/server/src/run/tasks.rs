@@ -4,8 +4,8 @@ use crate::config_file::reachable_lines;
 use crate::context::ServerContext;
 use crate::store::hosts_file;
 use crate::store::journal_file::JournalFile;
+use crate::support::allocator;
 use crate::support::files::FileError;
-use crate::support::memory_limit::return_free_memory;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -37,7 +37,7 @@ pub async fn relieve_memory(context: Arc<ServerContext>) {
     loop {
         interval.tick().await;
         context.conns.relieve();
-        return_free_memory();
+        allocator::return_old_memory();
     }
 }
 

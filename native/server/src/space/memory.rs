@@ -40,8 +40,8 @@ pub fn memory_of(tree: &Tree) -> u64 {
     tree.snapshot_size() + tree.len() as u64 * ZNODE_OVERHEAD
 }
 
-/// The bytes of writes per second whose copies fit. The allocator keeps their memory for a second after they are freed.
-/// `None` if there is plenty of room.
+/// The bytes of writes per second whose copies fit, with the gaps that they leave until the next defragmentation. `None`
+/// if there is plenty of room.
 pub(super) fn memory_pace(resident: u64, limit: u64) -> Option<u64> {
     let rate = limit.saturating_sub(resident) / COPIES;
     (resident > limit / 2 && rate < PLENTY).then_some(rate)

@@ -59,8 +59,8 @@ pub struct Findings {
     pub log_limit: Option<NonZeroU64>,
     /// The bytes of writes per second with which this server keeps up as a follower. `None` if its log has plenty of room.
     pub write_rate: Option<NonZeroU64>,
-    /// The bytes of writes per second that leave enough time for early snapshots, purges and measurements, and for the
-    /// return of freed memory. `None` if none of these is urgent.
+    /// The bytes of writes per second that leave enough time for early snapshots, purges and measurements, and for
+    /// defragmentation. `None` if none of these is urgent.
     pub pace: Option<NonZeroU64>,
     /// The expected size of the next snapshot file.
     snapshot_bytes: u64,

@@ -13,8 +13,9 @@ use crate::store::backlog::DiskBacklog;
 use crate::store::dir::Dirs;
 use crate::store::purge::purge;
 use crate::store::shared_tree::SharedTree;
+use crate::support::allocator;
 use crate::support::files::{self, FileError};
-use crate::support::memory_limit::usable_memory;
+use crate::support::memory_limit::{is_high, usable_memory};
 use std::collections::BTreeSet;
 use std::io;
 use std::num::NonZeroU64;
@@ -33,7 +34,7 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// The same while writes are refused, or the resident memory is high.
 const SHORT_INTERVAL: Duration = Duration::from_millis(100);
 
-/// How long the allocator needs to give back the memory that a start has freed.
+/// How long a server needs to give back the memory that its start has taken.
 const SETTLING: Duration = Duration::from_secs(3);
 
 /// The part of the headroom that writes may take until the next measurement.
@@ -183,7 +184,8 @@ impl Worker {
 
         self.findings.disk = self.disk_restriction(&disks);
         self.findings.memory = memory.restriction();
-        self.findings.is_memory_high = resident > limit / 2;
+        self.findings.is_memory_high = is_high(resident);
+        allocator::return_at_once(self.findings.is_memory_high);
         self.findings.defragmentations += u64::from(self.gaps.is_due(resident, limit, data, taken));
         self.findings.advice = if is_serving { volumes::advice(&disks) } else { SnapshotAdvice::WhenDue };
         self.findings.capacity = if is_serving { capacity(plain_size, &disks, memory.growth) } else { None };

@@ -84,7 +84,7 @@ pub(super) fn disk(Measured { dir, disk, outlook }: &Measured, volumes: &Volumes
 pub(super) fn memory(resident: u64, limit: u64) -> String {
     format!(
         "This server is short of memory: it uses {} of {} MiB. To go on, {DELETE}; or raise the limit of its container, \
-         or memoryLimitInKb, and restart it. If many znodes were deleted already, a restart alone frees their memory",
+         or memoryLimitInKb, and restart it",
         resident >> 20,
         limit >> 20
     )

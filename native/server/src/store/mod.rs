@@ -34,6 +34,7 @@ pub mod purge;
 pub(crate) mod received;
 pub mod recovery;
 pub mod replaced_files;
+mod replay_memory;
 pub(crate) mod request;
 pub(crate) mod settings;
 pub(crate) mod shared_tree;

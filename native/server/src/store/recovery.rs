@@ -6,14 +6,13 @@ use super::dir_marker::MismatchedDirs;
 use super::epochs::{self, EpochError};
 use super::log_index::{self, LogIndex};
 use super::log_source::{self, FileSource};
+use super::replay_memory::ReplayMemory;
 use super::snapshots::{self, SnapshotsError};
 use super::{install, log, pipeline, replaced_files};
 use crate::metrics::Metrics;
 use crate::platform::file::{SyncExt as _, open_to_sync};
 use crate::platform::page_cache;
-use crate::space::memory_of;
 use crate::support::files::{self, FileError, ReadAhead};
-use crate::support::memory_limit::MemoryBrake;
 use bytes::Bytes;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
@@ -23,7 +22,7 @@ use zebu_protocol::disk::txn_log::{HEADER_SIZE, LogEnd, LogScanner};
 use zebu_protocol::id::{Epoch, Zxid};
 use zebu_protocol::server::Recovered;
 use zebu_protocol::tree::replay::{Replay, Replayed};
-use zebu_protocol::tree::{Defragmentation, DigestCheck, DigestMismatch, Tree};
+use zebu_protocol::tree::{DigestCheck, DigestMismatch, Tree};
 use zebu_protocol::wire::txn::Txn;
 use zebu_protocol::zab::disk_integrity::DiskIntegrity;
 
@@ -268,9 +267,9 @@ fn replay(
     mode: ServerMode,
     check_digests: bool,
 ) -> Result<Replayed, RecoveryError> {
-    let mut brake = MemoryBrake::default();
+    let mut memory = ReplayMemory::default();
     let apply = |(txn, entry): (Txn, Bytes)| {
-        brake.after(entry.len(), |resident| defragment(replay.tree_mut(), resident));
+        memory.check(entry.len(), replay.tree_mut());
         replay.push(txn, entry);
     };
     pipeline::run(|| reader.next_txn(Repair::Yes), |(_, entry)| entry.len(), apply)?;
@@ -286,15 +285,6 @@ fn replay(
         None => {}
     }
     Ok(replay.finish())
-}
-
-/// Closes the gaps that the deletes in the log have left, as the server did when it wrote that log.
-fn defragment(tree: &mut Tree, resident: u64) {
-    // Without gaps, it would only take more memory for a moment.
-    if resident > memory_of(tree) / 4 * 5 {
-        let mut pass = Defragmentation::default();
-        while pass.step(tree) {}
-    }
 }
 
 /// Reads the transactions after a snapshot from the log files.

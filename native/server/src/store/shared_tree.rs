@@ -9,8 +9,8 @@ use crate::clients::events::RunBuilder;
 use crate::clients::message_queue::MessageQueue;
 use crate::metrics::Metrics;
 use crate::metrics::groups::ApplyMetrics;
+use crate::support::allocator;
 use crate::support::files::ReadAhead;
-use crate::support::memory_limit::await_return_of_free_memory;
 use parking_lot::RwLock;
 use std::path::Path;
 use std::sync::Arc;
@@ -92,7 +92,7 @@ impl SharedTree {
             tree.succeed(&old);
             old
         }));
-        await_return_of_free_memory();
+        allocator::collect();
 
         Ok(file.tree(Some(zxid))?.0)
     }

@@ -1,6 +1,8 @@
 //! Small tools that the other modules share.
 
 pub mod addresses;
+#[doc(hidden)]
+pub mod allocator;
 pub mod clock;
 pub mod entropy;
 pub mod files;

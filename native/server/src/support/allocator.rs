@@ -1,0 +1,45 @@
+//! Has the program's allocator give free memory back to the system.
+//!
+//! It usually keeps that memory for a second, which is faster. But near the memory limit, one large request can free
+//! more than is left, and the next one may not be able to use it.
+
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
+static ALLOCATOR: OnceLock<Allocator> = OnceLock::new();
+static RETURNS_AT_ONCE: AtomicBool = AtomicBool::new(false);
+
+/// What only the program can ask of its allocator.
+#[derive(Clone, Copy, Debug)]
+pub struct Allocator {
+    /// Notices which of this thread's blocks other threads have freed, and returns all free memory now.
+    pub collect: fn(),
+    /// Sets whether free memory is returned at once.
+    pub return_at_once: fn(bool),
+}
+
+/// Names the allocator of this process. Without this call, the server leaves it alone.
+pub fn set(allocator: Allocator) {
+    ALLOCATOR.get_or_init(|| allocator);
+}
+
+/// See [`Allocator::collect`].
+pub(crate) fn collect() {
+    ALLOCATOR.get().into_iter().for_each(|allocator| (allocator.collect)());
+}
+
+/// See [`Allocator::return_at_once`].
+pub(crate) fn return_at_once(yes: bool) {
+    let Some(allocator) = ALLOCATOR.get() else { return };
+    if RETURNS_AT_ONCE.swap(yes, Relaxed) != yes {
+        // The allocator would forget what it has kept so far.
+        (allocator.collect)();
+        (allocator.return_at_once)(yes);
+    }
+}
+
+/// Lets the allocator give back memory that has been free for a second. It only does that when it frees a whole page,
+/// which a quiet server may not do for hours. A block of this size has a page of its own.
+pub(crate) fn return_old_memory() {
+    drop(std::hint::black_box(Vec::<u8>::with_capacity(1 << 20)));
+}
