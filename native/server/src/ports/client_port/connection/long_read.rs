@@ -94,12 +94,16 @@ impl Connection {
         let Some(session) = self.link.session() else { return };
         let requester = Requester { conn: self.id(), session, auth: self.link.auth() };
 
-        let (zxid, found) = in_turns(|| {
+        let finding = in_turns(|| {
+            if Connection::lacks_room_for_watch(&self.context, requester.conn, &request) {
+                return ControlFlow::Break(None);
+            }
+
             // The client's pings are not read meanwhile.
             self.handle.heard();
-            work.step(requester, &self.context.tree, &self.handle, &mut self.inbox)
-        })
-        .await;
+            work.step(requester, &self.context.tree, &self.handle, &mut self.inbox).map_break(Some)
+        });
+        let Some((zxid, found)) = finding.await else { return self.refuse_watch() };
 
         self.incoming.heard = Instant::now();
         self.found = Some(Box::new(FoundRead::new(xid, request, zxid, found)));

@@ -3,7 +3,9 @@
 use super::Connection;
 use crate::clients::memory::{SMALL, Usage};
 use crate::clients::refusal_log::Reason;
+use crate::context::ServerContext;
 use std::time::{Duration, Instant};
+use zebu_protocol::id::ClientConnId;
 use zebu_protocol::input::Input;
 use zebu_protocol::processor::read::changes_watches;
 use zebu_protocol::server::ReadStore as _;
@@ -19,21 +21,21 @@ const TRIM_AFTER: Duration = Duration::from_secs(1);
 const FEW_WATCHES: usize = 100;
 
 impl Connection {
-    /// Closes the connection if this read would add to its many watches, and the server has no room for more. Clients know
-    /// what to do after a lost connection, but may not notice a missing watch. Returns whether it is closed.
-    pub(super) fn refuse_watch(&mut self, request: &Request) -> bool {
-        let room = self.context.conns.memory().watch_room();
+    /// Whether this read would add to the connection's many watches, and the server has no room for more.
+    pub(super) fn lacks_room_for_watch(context: &ServerContext, conn: ClientConnId, request: &Request) -> bool {
+        let room = context.conns.memory().watch_room();
         if room == usize::MAX || !changes_watches(request) || matches!(request, Request::RemoveWatches { .. }) {
             return false;
         }
 
-        let refuses = self.context.tree.read(|state| {
-            state.watches.len() >= room && state.watches.paths_of(self.id(), None).nth(FEW_WATCHES).is_some()
-        });
-        if refuses {
-            self.refuse(Reason::TooManyWatches, "it sets many watches, and this server is short of memory");
-        }
-        refuses
+        context
+            .tree
+            .read(|state| state.watches.len() >= room && state.watches.paths_of(conn, None).nth(FEW_WATCHES).is_some())
+    }
+
+    /// Clients know what to do after a lost connection, but may not notice a missing watch.
+    pub(super) fn refuse_watch(&mut self) {
+        self.refuse(Reason::TooManyWatches, "it sets many watches, and this server is short of memory");
     }
 
     /// Reports how much memory this connection uses, and since when its client has hardly read anything.

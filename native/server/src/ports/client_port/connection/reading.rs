@@ -13,8 +13,8 @@ use zebu_protocol::wire::client::{Listing, Outcome, Request, put_reply, reply_fr
 
 impl Connection {
     pub(super) fn read(&mut self, xid: i32, mut request: Request) {
-        if self.refuse_watch(&request) {
-            return;
+        if Connection::lacks_room_for_watch(&self.context, self.id(), &request) {
+            return self.refuse_watch();
         }
 
         let Some(session) = self.link.session() else { return };
