@@ -18,7 +18,7 @@ from raw import RawClient, create_record, frame, string
 from scarcity import Filler, is_refusing, mount_disk
 from test_operator import OPERATED, ask_http
 
-CREATE, DELETE, SET_DATA, MULTI = 1, 2, 5, 14
+CREATE, DELETE, GET_DATA, SET_DATA, MULTI, MULTI_READ = 1, 2, 4, 5, 14, 22
 ANY_VERSION = struct.pack(">i", -1)
 AUTOPURGE = {"autopurge.purgeInterval": 1}
 
@@ -277,6 +277,22 @@ class Scarcity(EnsembleTest):
 
         self.assertCountEqual(filler.client.get_children("/"), ["fill", "zookeeper"])
         self.assertLess(peak_kib(server), limit_kib * 0.95)
+
+    def test_many_long_multi_reads_at_once_stay_below_the_memory_limit(self):
+        limit_kib = 256 << 10
+        server = self.begin([None], memoryLimitInKb=limit_kib, forceSync="no", maxClientCnxns=0)[1]
+        Filler(self.ensemble.client(), 100_000, 5).fill()
+        body = multi_of(GET_DATA, [string("/fill") + b"\0"] * 40_000)
+
+        def read(_):
+            # The server closes the connections for which it has no memory.
+            with contextlib.suppress(OSError, EOFError), contextlib.closing(RawClient(server.client_port, 40_000)) as client:
+                return client.request(1, MULTI_READ, body)
+
+        with ThreadPoolExecutor(40) as pool:
+            list(pool.map(read, range(80)))
+        self.assertLess(peak_kib(server), limit_kib)
+        wait_for("one alone is answered", lambda: read(0) == 0)
 
     def test_a_follower_replaces_a_tree_that_fills_its_memory(self):
         limit_kib = 256 << 10

@@ -10,12 +10,16 @@ use zebu_protocol::input::Input;
 use zebu_protocol::processor::read::changes_watches;
 use zebu_protocol::server::ReadStore as _;
 use zebu_protocol::wire::client::Request;
+use zebu_protocol::wire::op::OpCode;
 
 /// The most memory that a connection keeps in its lists for good.
 const LISTS_KEPT: usize = 8 << 10;
 
 /// How long it keeps more. A busy connection should not allocate them for each batch.
 const TRIM_AFTER: Duration = Duration::from_secs(1);
+
+/// A multiRead of short paths needs so many times its size for its operations and their results.
+const MULTI_READ_FACTOR: usize = 8;
 
 /// A connection may always watch so many paths. That is enough for locks and elections.
 const FEW_WATCHES: usize = 100;
@@ -62,7 +66,12 @@ impl Connection {
     /// before their bytes are in memory. It counts a little more than a complete one, whose closing would free nothing.
     fn expected_input(&self) -> usize {
         let (received, length) = (self.incoming.bytes.len(), self.incoming.next_length());
-        if received > SMALL && received < length { length.min(self.context.cfg.max_buffer) + SMALL } else { received }
+        if received <= SMALL || received >= length {
+            return received;
+        }
+
+        let factor = if self.incoming.next_op() == Some(OpCode::MultiRead) { MULTI_READ_FACTOR } else { 1 };
+        factor * length.min(self.context.cfg.max_buffer) + SMALL
     }
 
     /// The capacity of the lists that grow with the requests in flight.

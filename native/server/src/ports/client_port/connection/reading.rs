@@ -82,6 +82,7 @@ impl Connection {
         };
 
         let size = listing.size();
+        self.listing_bytes = listing.allocated();
         self.steps.push(ConnectionStep::Link(ClientConnEffect::Write(head)));
         self.steps.push(ConnectionStep::List(listing));
         size
