@@ -5,6 +5,7 @@ import pathlib
 import re
 import socket
 import struct
+import time
 
 import raw
 from certificates import Authority
@@ -109,6 +110,25 @@ class Reasons(RefusalTest):
         for _ in range(256):
             self.send(server.client_port, b"")
         self.assert_refused(server)
+
+    def test_no_memory(self):
+        limit_kib = 128 << 10
+        server = self.start(memoryLimitInKb=limit_kib, maxClientCnxns=0, maxSessionTimeout=600_000)
+        sessions = []
+        while server.resident_kib() < limit_kib * 0.97:
+            sessions.append(self.enterContext(contextlib.closing(RawClient(server.client_port, 600_000))))
+            for number in range(10):
+                sessions[-1].request(1, EXISTS, string(f"/{len(sessions)}-{number:0200000}") + b"\1")
+
+        with self.assertRaises((OSError, EOFError)):
+            while len(sessions) < 500:
+                sessions.append(self.enterContext(contextlib.closing(RawClient(server.client_port, 600_000))))
+                time.sleep(0.005)
+
+        self.assertGreaterEqual(len(sessions), 200)
+        sessions[0].request(1, EXISTS, string("/") + b"\0")
+        self.assertEqual(server.four_letters("ruok"), "imok")
+        self.assert_logged(server)
 
     def test_too_many_connections(self):
         server = self.start(maxCnxns=1)

@@ -46,8 +46,9 @@ pub struct Memory {
     room: AtomicUsize,
     /// How many bytes of writes the disk and the memory can take at once.
     write_room: AtomicUsize,
-    /// How many watches the memory can take.
+    /// How many watches and connections the memory can take.
     watch_room: AtomicUsize,
+    connection_room: AtomicUsize,
     used: AtomicUsize,
     /// The shared bytes of closed connections whose tasks have not ended yet. No other one is closed because of them.
     leaving: AtomicUsize,
@@ -79,6 +80,7 @@ impl Memory {
             room: AtomicUsize::new(usize::MAX),
             write_room: AtomicUsize::new(usize::MAX),
             watch_room: AtomicUsize::new(usize::MAX),
+            connection_room: AtomicUsize::new(usize::MAX),
             used: AtomicUsize::new(0),
             leaving: AtomicUsize::new(0),
         }
@@ -124,6 +126,16 @@ impl Memory {
     /// See [`Memory::watch_room`].
     pub fn set_watch_room(&self, watches: usize) {
         self.watch_room.store(watches, Relaxed);
+    }
+
+    /// How many connections may be open; `usize::MAX` unless the server's memory is nearly full.
+    pub fn connection_room(&self) -> usize {
+        self.connection_room.load(Relaxed)
+    }
+
+    /// See [`Memory::connection_room`].
+    pub fn set_connection_room(&self, connections: usize) {
+        self.connection_room.store(connections, Relaxed);
     }
 
     /// Whether a connection may add to its large requests in flight. No snapshot frees the log of writes before they are

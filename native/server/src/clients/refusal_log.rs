@@ -11,6 +11,7 @@ use std::sync::Arc;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Reason {
     NoDescriptors,
+    NoMemory,
     TooManyConnections,
     TooManyFromAddress,
     Throttled,
@@ -67,6 +68,7 @@ impl Reason {
         use Level::{Info, Warn};
         match self {
             Reason::NoDescriptors => (Warn, "Raise the limit of open files (ulimit -n, or LimitNOFILE in systemd)"),
+            Reason::NoMemory => (Warn, "Look for a client that leaks connections, or give the server more memory"),
             Reason::TooManyConnections => (Warn, "Raise maxCnxns, or spread the clients over more servers"),
             Reason::TooManyFromAddress => {
                 (Warn, "Check whether that client leaks connections. If many share the address, raise maxClientCnxns")

@@ -198,7 +198,7 @@ impl Prepared {
             space: context.space.clone(),
             tree: context.tree.clone(),
             backlog: context.disk.clone(),
-            client_memory: context.conns.memory().clone(),
+            conns: context.conns.clone(),
             is_serving: Box::new(move || serving.serving().is_some()),
             wake_owner: Box::new(move || owner.push(Input::Tick)),
         };

@@ -23,8 +23,9 @@ const PLENTY: u64 = 256 << 20;
 /// Client connections may use the memory up to the last mark, and always this share.
 const LEAST_FOR_CLIENTS: u64 = 4;
 
-/// A server above the last mark takes this many more watches, and one percent.
-const SPARE_WATCHES: usize = 1000;
+/// A server above the last mark takes so many more watches and connections, and one percent.
+pub(super) const SPARE_WATCHES: usize = 1000;
+pub(super) const SPARE_CONNECTIONS: usize = 200;
 
 /// About how often a write is copied on its way into the tree and the log.
 const COPIES: u64 = 3;
@@ -53,10 +54,10 @@ pub(super) fn room_for_clients(resident: u64, clients: u64, limit: u64) -> u64 {
     (limit / 100 * LAST_MARK).saturating_sub(rest).max(limit / 100 * LEAST_FOR_CLIENTS)
 }
 
-/// How many watches the server takes. `before` is the last result. Above the last mark, those that fire can be set again,
-/// but hardly any more.
-pub(super) fn room_for_watches(resident: u64, limit: u64, watches: usize, before: usize) -> usize {
-    if resident < limit / 100 * LAST_MARK { usize::MAX } else { before.min(watches + watches / 100 + SPARE_WATCHES) }
+/// How many watches or connections the server takes. `before` is the last result. Above the last mark, those that end can
+/// be replaced, but hardly any more are taken.
+pub(super) fn room_for(count: usize, spare: usize, before: usize, resident: u64, limit: u64) -> usize {
+    if resident < limit / 100 * LAST_MARK { usize::MAX } else { before.min(count + count / 100 + spare) }
 }
 
 /// The memory of a server over time.

@@ -1,12 +1,14 @@
 //! The thread that measures the disks and the memory, and begins purges.
 
-use super::memory::{GapWatch, MemoryWatch, memory_of, memory_pace, room_for_clients, room_for_watches};
+use super::memory::{
+    GapWatch, MemoryWatch, SPARE_CONNECTIONS, SPARE_WATCHES, memory_of, memory_pace, room_for, room_for_clients,
+};
 use super::purges::Purges;
 use super::snapshot_sizes::SnapshotSizes;
 use super::volumes::{self, Measured, Needs, Volumes};
 use super::warnings::{self, Warnings};
 use super::{Capacity, Findings, MAX_WAIT, MIN_ALLOWANCE, Restriction, SnapshotAdvice, Space};
-use crate::clients::memory::Memory;
+use crate::clients::client_conns::ClientConns;
 use crate::config_file::StorageCfg;
 use crate::metrics::process::resident_bytes;
 use crate::store::backlog::DiskBacklog;
@@ -80,7 +82,7 @@ pub struct Watched {
     pub space: Arc<Space>,
     pub tree: SharedTree,
     pub backlog: Arc<DiskBacklog>,
-    pub client_memory: Arc<Memory>,
+    pub conns: Arc<ClientConns>,
     /// Otherwise the tree may be empty or incomplete.
     pub is_serving: Box<dyn Fn() -> bool + Send>,
     /// Has the owner thread look at the findings.
@@ -303,14 +305,16 @@ impl Worker {
         self.sizes.refine(&self.watched.tree, plain_size, tolerated.unsigned_abs())
     }
 
-    /// Limits what client connections may hold, their watches, and how many bytes of their writes may be in flight.
+    /// Limits the client connections, what they hold, their watches, and how many bytes of their writes may be in flight.
     fn limit_clients(&self, on_disk: u64, resident: u64, limit: u64) {
-        let clients = &self.watched.client_memory;
+        let clients = self.watched.conns.memory();
         let room = room_for_clients(resident, clients.used() as u64, limit);
         clients.set_room(usize::try_from(room).unwrap_or(usize::MAX));
 
         let watches = self.watched.tree.read(|state| state.watches.len());
-        clients.set_watch_room(room_for_watches(resident, limit, watches, clients.watch_room()));
+        clients.set_watch_room(room_for(watches, SPARE_WATCHES, clients.watch_room(), resident, limit));
+        let open = self.watched.conns.len();
+        clients.set_connection_room(room_for(open, SPARE_CONNECTIONS, clients.connection_room(), resident, limit));
 
         // The clients of the other servers write too.
         let in_flight = (on_disk / (2 * HEADROOM_PARTS)).min(limit / MEMORY_PARTS_IN_FLIGHT);

@@ -70,6 +70,8 @@ impl Drop for Admitted {
 enum Limit {
     #[error("no file descriptors left for clients")]
     Descriptors,
+    #[error("{0} connections are open, and this server is short of memory")]
+    Memory(usize),
     #[error("{0} connections are open, which is the limit (maxCnxns)")]
     All(usize),
     #[error("{0} connections from this address are open, which is the limit (maxClientCnxns)")]
@@ -115,6 +117,10 @@ impl ClientPort {
         if !self.descriptors.admit(&SockRef::from(stream)) {
             return Err(Limit::Descriptors);
         }
+        let (conns, room) = (&self.context.conns, self.context.conns.memory().connection_room());
+        if room < usize::MAX && conns.len() >= room {
+            return Err(Limit::Memory(conns.len()));
+        }
         if !self.context.limits.connection_opened() {
             return Err(Limit::All(self.context.conns.len()));
         }
@@ -158,6 +164,7 @@ impl ClientPort {
     fn refuse(&self, remote: SocketAddr, limit: Limit) {
         let reason = match limit {
             Limit::Descriptors => Reason::NoDescriptors,
+            Limit::Memory(_) => Reason::NoMemory,
             Limit::All(_) => Reason::TooManyConnections,
             Limit::ByIp(_) => Reason::TooManyFromAddress,
         };
