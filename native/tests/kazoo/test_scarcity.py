@@ -285,8 +285,9 @@ class Scarcity(EnsembleTest):
         body = multi_of(GET_DATA, [string("/fill") + b"\0"] * 40_000)
 
         def read(_):
+            client = RawClient(server.client_port, timeout_ms=40_000)
             # The server closes the connections for which it has no memory.
-            with contextlib.suppress(OSError, EOFError), contextlib.closing(RawClient(server.client_port, 40_000)) as client:
+            with contextlib.suppress(OSError, EOFError), contextlib.closing(client):
                 return client.request(1, MULTI_READ, body)
 
         with ThreadPoolExecutor(40) as pool:

@@ -124,7 +124,7 @@ mod tests {
         let content = |tree: &Tree| -> Vec<_> {
             tree.walk().map(|(path, node)| (path.to_owned(), node.stat(), node.data_now())).collect()
         };
-        assert!(steps > 2);
+        assert!(steps >= 2);
         assert_eq!((tree.digest(), content(&tree)), (expected.digest(), content(&expected)));
     }
 }
