@@ -14,6 +14,7 @@
 pub use self::MAX_TAIL as TAIL_MAX;
 
 use super::{DigestCheck, DigestMismatch, Tree};
+use crate::collections::BTreeSet;
 use crate::id::Zxid;
 use crate::wire::txn::{Txn, TxnBody};
 use alloc::collections::VecDeque;
@@ -29,16 +30,17 @@ pub struct Volume {
     pub bytes: usize,
 }
 
-/// The most to keep outside the tree, except for a single transaction that is larger. A transaction that changes several
-/// znodes counts once for each, since it needs that much memory.
+/// The most to keep outside the tree, except for a single transaction with more bytes. A transaction that changes several
+/// znodes counts once for each, since the check of its digest copies them.
 pub const MAX_TAIL: Volume = Volume { count: 10_000, bytes: 16 << 20 };
 
 impl Volume {
-    /// What a transaction adds to the tail.
-    fn in_tail(txn: &Txn, entry: &Bytes) -> Volume {
+    /// What a transaction adds to the tail, if that follows `tree`.
+    fn in_tail(txn: &Txn, entry: &Bytes, tree: &Tree) -> Volume {
         let changes = match &txn.body {
             TxnBody::Multi { txns } => txns.len(),
-            TxnBody::CloseSession { paths: Some(paths) } => paths.len(),
+            // It doesn't name all of very many ephemerals.
+            TxnBody::CloseSession { .. } => tree.ephemerals().get(&txn.header.session).map_or(0, BTreeSet::len),
             _ => 1,
         };
         Volume { count: changes.max(1), bytes: entry.len() }
@@ -66,7 +68,7 @@ pub struct Replay {
     tree: Tree,
     check: DigestCheck,
     applied: Volume,
-    tail: VecDeque<(Txn, Bytes)>,
+    tail: VecDeque<(Txn, Bytes, Volume)>,
     tail_volume: Volume,
     tail_max: Volume,
 }
@@ -101,15 +103,23 @@ impl Replay {
 
     /// Adds the next transaction of the log. `entry` contains its bytes.
     pub fn push(&mut self, txn: Txn, entry: Bytes) {
-        let volume = Volume::in_tail(&txn, &entry);
+        let volume = Volume::in_tail(&txn, &entry, &self.tree);
         while self.tail_volume.is_full_for(volume, self.tail_max) {
-            let Some((oldest, entry)) = self.tail.pop_front() else { break };
-            self.tail_volume.remove(Volume::in_tail(&oldest, &entry));
-            self.applied.add(Volume { count: 1, bytes: entry.len() });
-            self.check.apply(&mut self.tree, &oldest);
+            self.apply_oldest();
         }
+
         self.tail_volume.add(volume);
-        self.tail.push_back((txn, entry));
+        self.tail.push_back((txn, entry, volume));
+        if volume.count > self.tail_max.count.max(1) {
+            self.apply_oldest();
+        }
+    }
+
+    fn apply_oldest(&mut self) {
+        let Some((txn, entry, volume)) = self.tail.pop_front() else { return };
+        self.tail_volume.remove(volume);
+        self.applied.add(Volume { count: 1, bytes: entry.len() });
+        self.check.apply(&mut self.tree, &txn);
     }
 
     /// The tree so far, for a [`super::Defragmentation`].
@@ -120,12 +130,12 @@ impl Replay {
 
     /// The damage that the digests show if the log ends here, including the transactions outside the tree.
     pub fn mismatch(&self) -> Option<DigestMismatch> {
-        self.check.clone().finish(&self.tree, self.tail.iter().map(|(txn, _)| txn))
+        self.check.clone().finish(&self.tree, self.tail.iter().map(|(txn, ..)| txn))
     }
 
     /// Ends the replay.
     pub fn finish(self) -> Replayed {
-        let tail = self.tail.into_iter().map(|(txn, entry)| (txn.header.zxid, entry)).collect();
+        let tail = self.tail.into_iter().map(|(txn, entry, _)| (txn.header.zxid, entry)).collect();
         Replayed { tree: self.tree, applied: self.applied, tail }
     }
 }
@@ -163,6 +173,24 @@ mod tests {
 
         let Replayed { applied, tail, .. } = replay.finish();
         assert_eq!((applied.count, tail.len()), (4, 2));
+    }
+
+    #[test]
+    fn the_end_of_a_session_with_many_ephemerals_does_not_stay_outside_the_tree() {
+        let mut replay = Replay::with_tail(Tree::new(), Volume { count: 10, bytes: 1 << 20 });
+        for n in 1..=30 {
+            let mut txn = create(n, 1).0;
+            if let TxnBody::Create { ephemeral, .. } = &mut txn.body {
+                *ephemeral = true;
+            }
+            replay.push(txn.clone(), txn.encode());
+        }
+
+        let close = Txn { body: TxnBody::CloseSession { paths: Some(Vec::new()) }, ..create(31, 1).0 };
+        replay.push(close.clone(), close.encode());
+
+        let Replayed { tree, tail, .. } = replay.finish();
+        assert_eq!((tree.applied(), tree.len(), tail.len()), (Zxid(31), Tree::new().len(), 0));
     }
 
     /// The result is the same wherever the log is split between tree and tail.
