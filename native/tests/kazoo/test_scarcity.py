@@ -13,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from command_line import zebu
 from ensemble import PATIENCE, Ensemble, EnsembleTest, synced, wait_for
 from kazoo.exceptions import BadArgumentsError, NodeExistsError
-from kazoo.security import make_acl
+from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 from raw import RawClient, create_record, frame, string
 from scarcity import Filler, is_refusing, mount_disk
 from test_operator import OPERATED, ask_http
@@ -294,6 +294,21 @@ class Scarcity(EnsembleTest):
             list(pool.map(read, range(80)))
         self.assertLess(peak_kib(server), limit_kib)
         wait_for("one alone is answered", lambda: read(0) == 0)
+
+    def test_small_acls_do_not_fill_the_memory(self):
+        self.begin([None], memoryLimitInKb=128 << 10, forceSync="no")
+        client = self.ensemble.client()
+        small = Filler(client, 0, 6000, name="small")
+        small.write_some()
+        Filler(client, 100_000, 1).fill()
+
+        acls = ([make_acl("digest", f"user{number}:hash", all=True)] for number in range(6000))
+        requests = [client.set_acls_async(path, acl) for path, acl in zip(small.created, acls, strict=True)]
+        requests[0].get(timeout=PATIENCE)
+        requests[-1].wait(PATIENCE)
+
+        self.assertRaises(BadArgumentsError, client.set_acls, "/fill", [make_acl("ip", "127.0.0.1", all=True)])
+        client.set_acls("/fill", OPEN_ACL_UNSAFE)
 
     def test_a_follower_replaces_a_tree_that_fills_its_memory(self):
         limit_kib = 256 << 10

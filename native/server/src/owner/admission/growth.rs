@@ -11,6 +11,9 @@ use zebu_protocol::wire::txn::{Txn, TxnBody};
 /// A new ACL may have this many bytes. An operator may need one to delete znodes, or to lock a client out.
 const SMALL_ACL: usize = 256;
 
+/// With so many different ACLs, the only new one that is taken is the open one.
+const MANY_ACLS: usize = 5000;
+
 /// Whether a client's write is forbidden. The core refuses one that can't be decoded.
 pub(super) fn forbids_request(restriction: Restriction, tree: &Tree, op: OpCode, body: &Bytes) -> bool {
     let (rule, is_log_short) = (Rule { restriction, tree }, restriction >= Restriction::Updates);
@@ -41,7 +44,7 @@ impl Rule<'_> {
                 is_sequential || self.forbids_create(path, data.as_ref()) || self.forbids_acl(acl)
             }
             Request::SetData { path, data, .. } => self.forbids_update(path, data.as_ref()),
-            Request::SetAcl { acl, .. } => self.forbids_acl(acl),
+            Request::SetAcl { path, acl, .. } => self.forbids_set_acl(path, acl),
             Request::Multi { ops } => ops.iter().any(|op| self.forbids(op)),
             Request::Delete { .. }
             | Request::Check { .. }
@@ -91,7 +94,7 @@ impl Rule<'_> {
             | TxnBody::CreateContainer { path, data, .. }
             | TxnBody::CreateTtl { path, data, .. } => self.forbids_create(path, data.as_ref()),
             TxnBody::SetData { reconfig, path, data, .. } => !reconfig && self.forbids_update(path, data.as_ref()),
-            TxnBody::SetAcl { acl, .. } => self.forbids_acl(acl),
+            TxnBody::SetAcl { path, acl, .. } => self.forbids_set_acl(path, acl),
             TxnBody::Multi { txns } => txns.iter().any(|txn| self.forbids_txn(txn)),
             TxnBody::Delete { .. }
             | TxnBody::Check { .. }
@@ -112,8 +115,18 @@ impl Rule<'_> {
         !self.restriction.allows_update(self.tree.get(path).map_or(0, |node| node.data_len()), new)
     }
 
+    /// A znode without children needs more memory after its first setACL. For a delete, only the parent's ACL matters.
+    fn forbids_set_acl(&self, path: &str, acl: &[Acl]) -> bool {
+        let is_leaf = || self.tree.get(path).is_some_and(|node| node.children().is_empty());
+        self.forbids_acl(acl) || (self.restriction >= Restriction::LargeUpdates && is_leaf())
+    }
+
     fn forbids_acl(&self, acl: &[Acl]) -> bool {
-        let bytes = || acl.iter().map(|entry| size_of::<Acl>() + entry.id.id.len()).sum::<usize>();
-        self.tree.acls().find(acl).is_none() && bytes() > SMALL_ACL
+        if self.tree.acls().find(acl).is_some() || acl == Acl::open() {
+            return false;
+        }
+
+        let bytes: usize = acl.iter().map(|entry| size_of::<Acl>() + entry.id.id.len()).sum();
+        bytes > SMALL_ACL || self.tree.acls().len() >= MANY_ACLS
     }
 }
