@@ -611,6 +611,31 @@ class Scarcity(EnsembleTest):
         client.set_acls("/fill", [make_acl("ip", "127.0.0.1", all=True)])
         client.delete(filler.created[1])
 
+    def test_the_writes_that_go_on_leave_the_room_for_deletes(self):
+        server, client = self.begin([16], **AUTOPURGE)[1], self.ensemble.client()
+        acls = [[make_acl("ip", f"127.0.0.0/{bits}", all=True)] for bits in (8, 16)]
+        parent = client.create("/" + "p" * 3000)
+        client.create(f"{parent}/child")
+        filler = Filler(client, 400, 200, name="n" * 60)
+        filler.fill()
+
+        with self.assertRaises(BadArgumentsError):
+            for number in range(20_000):
+                client.set_acls(parent, acls[number % 2])
+        server.wait_for_log("refusing all writes except deletes")
+
+        def delete_after(checks):
+            multi = client.transaction()
+            for _ in range(checks):
+                multi.check("/fill", -1)
+            multi.delete(filler.created[0])
+            return multi.commit()
+
+        self.assertRaises(BadArgumentsError, delete_after, 20)
+        self.assertEqual(delete_after(1), [True, True])
+        self.assertEqual(zebu("cli", "-s", server.address, "deleteall", "/fill").returncode, 0)
+        wait_for("writes go on", lambda: not is_refusing(server))
+
     def test_only_growth_is_refused_and_refusals_are_not_logged(self):
         server = self.begin([40], **AUTOPURGE)[1]
         client = self.ensemble.client()

@@ -16,8 +16,10 @@ pub enum Restriction {
     /// All updates that don't make the data shorter, and writes that change nothing. The rest of the disk is needed for
     /// snapshots or deletes.
     Updates = 3,
+    /// Everything except deletes. The writes that are still allowed have begun to take their room.
+    AllButDeletes = 4,
     /// Also deletes. The log is using up its reserve, and no snapshot fits.
-    AllWrites = 4,
+    AllWrites = 5,
 }
 
 impl Restriction {
@@ -27,7 +29,7 @@ impl Restriction {
             Restriction::Growth => new <= old,
             Restriction::LargeUpdates => new <= old && new <= SMALL_WRITE,
             Restriction::Updates => new < old && new <= SMALL_WRITE,
-            Restriction::AllWrites => false,
+            Restriction::AllButDeletes | Restriction::AllWrites => false,
         }
     }
 
@@ -37,6 +39,7 @@ impl Restriction {
             Restriction::Growth => "new znodes and longer data",
             Restriction::LargeUpdates => "new znodes, longer data and updates above 4 KiB",
             Restriction::Updates => "new znodes and updates",
+            Restriction::AllButDeletes => "all writes except deletes",
             Restriction::AllWrites => "all writes",
         }
     }
@@ -66,7 +69,8 @@ impl Shortage {
             1 => Restriction::Growth,
             2 => Restriction::LargeUpdates,
             3 => Restriction::Updates,
-            4 => Restriction::AllWrites,
+            4 => Restriction::AllButDeletes,
+            5 => Restriction::AllWrites,
             _ => return None,
         };
         let resource = decode_resource(code >> 8)?;
@@ -128,9 +132,13 @@ mod tests {
     #[test]
     fn a_shortage_reaches_another_server_unchanged() {
         assert_eq!(Shortage::decode(Shortage::encode(None)), None);
-        for restriction in
-            [Restriction::Growth, Restriction::LargeUpdates, Restriction::Updates, Restriction::AllWrites]
-        {
+        for restriction in [
+            Restriction::Growth,
+            Restriction::LargeUpdates,
+            Restriction::Updates,
+            Restriction::AllButDeletes,
+            Restriction::AllWrites,
+        ] {
             for (resource, server) in [(Resource::Disk, ServerId(0)), (Resource::Memory, ServerId(255))] {
                 let shortage = Some(Shortage { restriction, resource, server });
                 assert_eq!(Shortage::decode(Shortage::encode(shortage)), shortage);

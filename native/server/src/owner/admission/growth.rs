@@ -33,12 +33,11 @@ struct Rule<'a> {
 
 impl Rule<'_> {
     fn forbids(&self, request: &Request) -> bool {
+        let takes_only_deletes = self.restriction >= Restriction::AllButDeletes;
         match request {
-            Request::Create { .. } | Request::CreateTtl { .. } | Request::SetAcl { .. } | Request::Delete { .. }
-                if self.restriction == Restriction::AllWrites =>
-            {
-                true
-            }
+            Request::Delete { .. } if self.restriction == Restriction::AllWrites => true,
+            Request::Create { .. } | Request::CreateTtl { .. } | Request::SetAcl { .. } if takes_only_deletes => true,
+            Request::Multi { ops } if takes_only_deletes && !self.deletes_mostly(ops) => true,
             Request::Create { path, data, acl, flags, .. } | Request::CreateTtl { path, data, acl, flags, .. } => {
                 let is_sequential = CreateMode::from_flags(*flags).is_some_and(CreateMode::is_sequential);
                 is_sequential || self.forbids_create(path, data.as_ref()) || self.forbids_acl(acl)
@@ -71,15 +70,25 @@ impl Rule<'_> {
         }
     }
 
+    /// Whether a multi has no more checks than deletes, and none that fails. Some applications add a check to each write.
+    fn deletes_mostly(&self, ops: &[Request]) -> bool {
+        let checks = || {
+            ops.iter()
+                .filter_map(|op| if let Request::Check { path, version } = op { Some((path, *version)) } else { None })
+        };
+        2 * checks().count() <= ops.len() && !checks().any(|(path, version)| self.misses(path, version))
+    }
+
+    fn misses(&self, path: &str, version: i32) -> bool {
+        self.tree.get(path).is_none_or(|node| version != -1 && version != node.stat().version)
+    }
+
     /// Such a write is logged all the same, also if it fails. A client that repeats it would take the room for deletes.
     fn changes_nothing(&self, request: &Request) -> bool {
-        let misses = |path: &str, version: i32| {
-            self.tree.get(path).is_none_or(|node| version != -1 && version != node.stat().version)
-        };
         match request {
             Request::Check { .. } => true,
             Request::Create { path, .. } | Request::CreateTtl { path, .. } => self.tree.exists(path),
-            Request::Delete { path, version } | Request::SetData { path, version, .. } => misses(path, *version),
+            Request::Delete { path, version } | Request::SetData { path, version, .. } => self.misses(path, *version),
             Request::SetAcl { path, acl, .. } => {
                 self.tree.get(path).is_none_or(|node| *self.tree.acls().list(node.acl_key()) == **acl)
             }

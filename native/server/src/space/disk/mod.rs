@@ -126,6 +126,7 @@ impl Disk {
         let margins = [
             (if has_lost_room { Restriction::LargeUpdates } else { Restriction::Updates }, above_snapshots),
             (Restriction::AllWrites, self.free - self.reserve / 2),
+            (Restriction::AllButDeletes, (reachable - self.deletes).min(self.free) - self.floor() + self.reserve / 2),
             (Restriction::Updates, reachable - self.floor() - self.deletes),
             (Restriction::Updates, self.free - self.floor()),
             (Restriction::Updates, relief.map_or(i64::MAX, |plan| plan.lowest - self.floor())),

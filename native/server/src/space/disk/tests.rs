@@ -157,7 +157,8 @@ fn without_autopurge_writes_go_on_until_the_log_is_near_its_reserve() {
 
     let restriction = |free| Disk { free, ..disk.clone() }.outlook(false).restriction;
     assert_eq!(restriction(3 * disk.reserve), None);
-    assert_eq!(restriction(disk.reserve), Some(Restriction::Updates));
+    assert_eq!(restriction(disk.reserve * 7 / 4), Some(Restriction::Updates));
+    assert_eq!(restriction(disk.reserve), Some(Restriction::AllButDeletes));
 }
 
 #[test]
