@@ -10,9 +10,9 @@ mod foreign_data;
 mod latency;
 mod leaderless;
 mod maintenance;
-mod multi_limit;
 mod outputs;
 mod snapshot_schedule;
+mod write_limit;
 
 pub use outputs::Outputs;
 
@@ -35,10 +35,10 @@ use foreign_data::ForeignDataLog;
 use latency::LatencyTracker;
 use leaderless::Leaderless;
 use maintenance::Maintenance;
-use multi_limit::MultiLimit;
 use snapshot_schedule::SnapshotSchedule;
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
+use write_limit::WriteLimit;
 use zebu_protocol::effect::{Effects, HaltReason};
 use zebu_protocol::input::{Input, Submission};
 use zebu_protocol::server::{ReadStore as _, Server};
@@ -101,7 +101,7 @@ pub fn run(
         counter_warnings: CounterWarnings::default(),
         busy_poll: BusyPoll::new(context.cfg.busy_poll),
         snapshots: SnapshotSchedule::default(),
-        multi_limit: MultiLimit::new(usable_memory()),
+        write_limit: WriteLimit::new(usable_memory()),
         admission: Admission::default(),
         defragmenter: Defragmenter::new(Instant::now()),
         halted: None,
@@ -136,7 +136,7 @@ struct Owner<'a> {
     counter_warnings: CounterWarnings,
     busy_poll: BusyPoll,
     snapshots: SnapshotSchedule,
-    multi_limit: MultiLimit,
+    write_limit: WriteLimit,
     admission: Admission,
     defragmenter: Defragmenter,
     halted: Option<HaltReason>,
@@ -173,7 +173,7 @@ impl Owner<'_> {
         let deadline = self.server.next_deadline().map(|(at, _)| at);
         let wake_at = [deadline, self.readers.deadline(), self.stop_by].into_iter().flatten().min();
         let wake_at = wake_at.map(|at| context.clock.std_instant(at));
-        let at_once = self.multi_limit.has_next().then(Instant::now);
+        let at_once = self.write_limit.has_next().then(Instant::now);
         let wake_at = [wake_at, at_once, self.defragmenter.deadline()].into_iter().flatten().min();
         self.runtime.block_on(self.busy_poll.ready(&context.owner, wake_at, &mut self.timer));
         self.process(deadline);
@@ -186,7 +186,7 @@ impl Owner<'_> {
         if let Some(cut_links) = &mut self.cut_links {
             cut_links.apply(&mut self.messages);
         }
-        self.multi_limit.apply(&mut self.messages);
+        self.write_limit.apply(&mut self.messages);
         if self.stop_by.is_some() {
             self.messages.retain(|message| !is_client_request(message));
         }
@@ -295,7 +295,7 @@ impl Owner<'_> {
             metrics.owner.lock().quota_exceeded_error_per_namespace.add(path, count)
         });
 
-        self.multi_limit.count_replies(self.fx.as_slice());
+        self.write_limit.count_replies(self.fx.as_slice());
 
         let Owner { fx, outputs, latency, .. } = self;
         let mut records = Records::new();

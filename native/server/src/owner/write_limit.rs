@@ -1,8 +1,7 @@
-//! Limits the multis that this server's clients have in flight.
+//! Limits the large writes and the multis that this server's clients have in flight.
 //!
-//! The other limits count the bytes of a request. But a multi of short operations needs ten times as much on the leader until
-//! it is committed, and its reply is large too. So further multis wait here, and the later requests of their connections
-//! wait behind them. For the core, that is the same as a slow network.
+//! Each is copied several times until it is committed, and the leader has those of all servers. So further ones wait here,
+//! and the later requests of their connections wait behind them. For the core, that is the same as a slow network.
 
 use crate::context::OwnerRequest;
 use crate::support::mailbox::{BATCH_BYTES, OwnerMessage, weight};
@@ -15,15 +14,21 @@ use zebu_protocol::input::{Input, Submission};
 use zebu_protocol::wire::op::OpCode;
 
 /// The part of the usable memory that the requests may have.
-const MEMORY_PARTS: usize = 256;
+const MEMORY_PARTS: usize = 64;
+
+/// Shorter writes are limited by their number.
+const LARGE: usize = 16 << 10;
+
+/// A multi counts so many times. With short operations, it and its reply need far more memory than the request.
+const MULTI_FACTOR: usize = 4;
 
 type Message = OwnerMessage<OwnerRequest>;
 
-/// The multis in flight, and the requests that wait.
+/// The writes in flight, and the requests that wait.
 #[derive(Debug, Default)]
-pub struct MultiLimit {
+pub struct WriteLimit {
     limit: usize,
-    /// The bytes of each unanswered multi by connection and xid, and their sum.
+    /// The counted bytes of each unanswered write by connection and xid, and their sum.
     in_flight: HashMap<(ClientConnId, i32), usize, RandomState>,
     bytes: usize,
     waiting: VecDeque<(ClientConnId, Submission)>,
@@ -31,9 +36,9 @@ pub struct MultiLimit {
     waiting_of: HashMap<ClientConnId, usize, RandomState>,
 }
 
-impl MultiLimit {
-    pub fn new(usable_memory: usize) -> MultiLimit {
-        MultiLimit { limit: usable_memory / MEMORY_PARTS, ..MultiLimit::default() }
+impl WriteLimit {
+    pub fn new(usable_memory: usize) -> WriteLimit {
+        WriteLimit { limit: usable_memory / MEMORY_PARTS, ..WriteLimit::default() }
     }
 
     /// Whether a waiting request can go into the next batch.
@@ -43,7 +48,7 @@ impl MultiLimit {
 
     /// Takes the requests that have to wait out of a batch, and adds those that no longer do.
     pub fn apply(&mut self, batch: &mut Vec<Message>) {
-        if self.in_flight.is_empty() && self.waiting.is_empty() && !batch.iter().any(has_multi) {
+        if self.in_flight.is_empty() && self.waiting.is_empty() && !batch.iter().any(is_counted) {
             return;
         }
 
@@ -95,7 +100,7 @@ impl MultiLimit {
             self.forget(conn);
         }
 
-        let has_turn = multi_in(&request).is_none() || (self.waiting.is_empty() && self.has_room_for(&request));
+        let has_turn = counted(&request).is_none() || (self.waiting.is_empty() && self.has_room_for(&request));
         if has_turn && !self.waiting_of.contains_key(&conn) {
             return Some(self.admit(conn, request));
         }
@@ -106,11 +111,11 @@ impl MultiLimit {
     }
 
     fn has_room_for(&self, request: &Submission) -> bool {
-        multi_in(request).is_none_or(|(_, bytes)| self.bytes == 0 || self.bytes + bytes <= self.limit)
+        counted(request).is_none_or(|(_, bytes)| self.bytes == 0 || self.bytes + bytes <= self.limit)
     }
 
     fn admit(&mut self, conn: ClientConnId, request: Submission) -> Message {
-        if let Some((xid, bytes)) = multi_in(&request) {
+        if let Some((xid, bytes)) = counted(&request) {
             *self.in_flight.entry((conn, xid)).or_default() += bytes;
             self.bytes += bytes;
         }
@@ -126,13 +131,17 @@ impl MultiLimit {
     }
 }
 
-fn has_multi(message: &Message) -> bool {
-    matches!(message, OwnerMessage::Input(Input::Submit { request, .. }) if multi_in(request).is_some())
+fn is_counted(message: &Message) -> bool {
+    matches!(message, OwnerMessage::Input(Input::Submit { request, .. }) if counted(request).is_some())
 }
 
-/// The xid and the size of a multi.
-fn multi_in(request: &Submission) -> Option<(i32, usize)> {
-    if let Submission::Write { xid, op: OpCode::Multi, body, .. } = request { Some((*xid, body.len())) } else { None }
+/// The xid and the counted bytes, if the limit is for such a request.
+fn counted(request: &Submission) -> Option<(i32, usize)> {
+    let Submission::Write { xid, op, body, .. } = request else { return None };
+    match op {
+        OpCode::Multi => Some((*xid, MULTI_FACTOR * body.len())),
+        _ => (body.len() >= LARGE).then_some((*xid, body.len())),
+    }
 }
 
 #[cfg(test)]
@@ -152,7 +161,7 @@ mod tests {
     }
 
     /// The xids of the writes that get through.
-    fn passed(limit: &mut MultiLimit, mut batch: Vec<Message>) -> Vec<i32> {
+    fn passed(limit: &mut WriteLimit, mut batch: Vec<Message>) -> Vec<i32> {
         limit.apply(&mut batch);
         let xid = |message| match message {
             OwnerMessage::Input(Input::Submit { request: Submission::Write { xid, .. }, .. }) => Some(xid),
@@ -162,10 +171,10 @@ mod tests {
     }
 
     #[test]
-    fn only_multis_and_what_follows_them_wait_and_keep_their_order() {
-        let mut limit = MultiLimit::new(100 * MEMORY_PARTS);
+    fn only_counted_writes_and_what_follows_them_wait_and_keep_their_order() {
+        let mut limit = WriteLimit::new(100 * MULTI_FACTOR * MEMORY_PARTS);
         let batch = vec![
-            write(1, 1, OpCode::Multi, 500),
+            write(1, 1, OpCode::SetData, LARGE),
             write(2, 2, OpCode::Multi, 90),
             write(2, 3, OpCode::Delete, 10),
             write(3, 4, OpCode::Delete, 10),
@@ -182,7 +191,7 @@ mod tests {
 
     #[test]
     fn a_lost_connection_leaves_nothing_behind() {
-        let mut limit = MultiLimit::new(100 * MEMORY_PARTS);
+        let mut limit = WriteLimit::new(100 * MULTI_FACTOR * MEMORY_PARTS);
         let batch = [(1, 1), (1, 2), (2, 3)].map(|(conn, xid)| write(conn, xid, OpCode::Multi, 60));
         assert_eq!(passed(&mut limit, batch.into()), [1]);
 
