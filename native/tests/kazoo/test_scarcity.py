@@ -623,6 +623,7 @@ class Scarcity(EnsembleTest):
             for number in range(20_000):
                 client.set_acls(parent, acls[number % 2])
         server.wait_for_log("refusing all writes except deletes")
+        self.assertIn("short of disk", zebu("cli", "-s", server.address, "setAcl", "/fill", "world:anyone:cdr").stderr)
 
         def delete_after(checks):
             multi = client.transaction()

@@ -52,7 +52,7 @@ impl Session {
             Name::DeleteAll => {
                 // As in zkCli, a negative size means 0.
                 let batch = parsed.number::<i64>("-b")?.unwrap_or(BATCH);
-                self.delete_all(path, usize::try_from(batch).unwrap_or(0)).await
+                self.delete_all(path, usize::try_from(batch).unwrap_or(0)).await.map_err(Failure::with_note_on_room)
             }
             Name::Get => self.run_get(parsed, path).await,
             Name::GetAcl => match self.ask(path, Request::GetAcl { path: path.into() }).await? {
@@ -90,7 +90,7 @@ impl Session {
             Name::Reconfig => self.reconfig(parsed).await,
             Name::RemoveWatches => self.remove_watches(parsed, path).await,
             Name::Set => self.run_set(parsed, path).await,
-            Name::SetAcl => self.set_acl(parsed, path).await,
+            Name::SetAcl => self.set_acl(parsed, path).await.map_err(Failure::with_note_on_room),
             Name::Stat => match self.ask(path, Request::Exists { path: path.into(), watch: parsed.has("-w") }).await? {
                 Response::Stat(stat) => Ok(Output::quiet(json!({ "path": path })).with_stat(&stat, true)),
                 other => Err(odd(&other)),

@@ -27,6 +27,16 @@ impl Failure {
         Failure::Noted(Box::new(self), note.into())
     }
 
+    /// A server gives no reason if it has no room for a write.
+    pub fn with_note_on_room(self) -> Failure {
+        let may_lack_room = self.code() == Some(ZkError::BadArguments.code());
+        if may_lack_room {
+            self.with_note("a server may be short of disk or memory; see the leader's log")
+        } else {
+            self
+        }
+    }
+
     /// As one JSON object.
     pub fn json(&self) -> Value {
         json!({ "code": self.code(), "message": self.to_string() })
