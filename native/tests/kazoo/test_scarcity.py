@@ -298,16 +298,17 @@ class Scarcity(EnsembleTest):
     def test_small_acls_do_not_fill_the_memory(self):
         self.begin([None], memoryLimitInKb=128 << 10, forceSync="no")
         client = self.ensemble.client()
-        small = Filler(client, 0, 6000, name="small")
-        small.write_some()
-        Filler(client, 100_000, 1).fill()
+        acls = ([make_acl("digest", f"user{number}:hash", all=True)] for number in range(5000))
+        for request in [client.create_async(f"/{number}", acl=acl) for number, acl in enumerate(acls)]:
+            request.get(timeout=PATIENCE)
+        filler = Filler(client, 100_000, 1)
 
-        acls = ([make_acl("digest", f"user{number}:hash", all=True)] for number in range(6000))
-        requests = [client.set_acls_async(path, acl) for path, acl in zip(small.created, acls, strict=True)]
-        requests[0].get(timeout=PATIENCE)
-        requests[-1].wait(PATIENCE)
+        # The server may take more after a defragmentation.
+        with self.assertRaises(BadArgumentsError):
+            for bits in range(8, 32):
+                filler.fill()
+                client.set_acls("/fill", [make_acl("ip", f"127.0.0.0/{bits}", all=True)])
 
-        self.assertRaises(BadArgumentsError, client.set_acls, "/fill", [make_acl("ip", "127.0.0.1", all=True)])
         client.set_acls("/fill", OPEN_ACL_UNSAFE)
 
     def test_a_follower_replaces_a_tree_that_fills_its_memory(self):
