@@ -12,6 +12,7 @@ from certificates import Authority
 from command_line import zebu
 from ensemble import Ensemble, EnsembleTest, free_ports, wait_for
 from raw import RawClient, connect_request, frame, is_closed, open_port, string
+from scarcity import Filler
 from secured import equip
 from test_limits import FewDescriptorsEnsemble
 from test_operator import OPERATED, monitor
@@ -114,14 +115,15 @@ class Reasons(RefusalTest):
     def test_no_memory(self):
         limit_kib = 128 << 10
         server = self.start(memoryLimitInKb=limit_kib, maxClientCnxns=0, maxSessionTimeout=600_000)
-        sessions = []
-        while server.resident_kib() < limit_kib * 0.97:
-            sessions.append(self.enterContext(contextlib.closing(RawClient(server.client_port, 600_000))))
-            for number in range(10):
-                sessions[-1].request(1, EXISTS, string(f"/{len(sessions)}-{number:0200000}") + b"\1")
+        Filler(self.ensemble.client(), 100_000, 1).fill()
+
+        # Watches take it above the mark for connections.
+        sessions, number = [self.enterContext(contextlib.closing(RawClient(server.client_port, 600_000)))], 0
+        while server.resident_kib() < limit_kib * 0.901:
+            sessions[0].request(1, EXISTS, string(f"/{(number := number + 1):01000}") + b"\1")
 
         with self.assertRaises((OSError, EOFError)):
-            while len(sessions) < 500:
+            while len(sessions) < 900:
                 sessions.append(self.enterContext(contextlib.closing(RawClient(server.client_port, 600_000))))
                 time.sleep(0.005)
 
@@ -234,6 +236,7 @@ class Reasons(RefusalTest):
                 client.request(number, EXISTS, string(f"/{number:01000}") + b"\1")
 
         self.assertLess(server.resident_kib(), limit_kib)
+        wait_for("its watches are removed", lambda: monitor(server)["watch_count"] == 0)
         self.assertIsNone(modest.exists("/lock", watch=id))
         self.assert_logged(server)
 

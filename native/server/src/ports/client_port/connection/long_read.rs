@@ -95,7 +95,7 @@ impl Connection {
         let requester = Requester { conn: self.id(), session, auth: self.link.auth() };
 
         let finding = in_turns(|| {
-            if Connection::lacks_room_for_watch(&self.context, requester.conn, &request) {
+            if Connection::lacks_room_for_watch(&self.context, &request) {
                 return ControlFlow::Break(None);
             }
 

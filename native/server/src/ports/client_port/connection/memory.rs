@@ -5,7 +5,6 @@ use crate::clients::memory::{SMALL, Usage};
 use crate::clients::refusal_log::Reason;
 use crate::context::ServerContext;
 use std::time::{Duration, Instant};
-use zebu_protocol::id::ClientConnId;
 use zebu_protocol::input::Input;
 use zebu_protocol::processor::read::changes_watches;
 use zebu_protocol::server::ReadStore as _;
@@ -21,25 +20,32 @@ const TRIM_AFTER: Duration = Duration::from_secs(1);
 /// A multiRead of short paths needs so many times its size for its operations and their results.
 const MULTI_READ_FACTOR: usize = 8;
 
-/// A connection may always watch so many paths. That is enough for locks and elections.
-const FEW_WATCHES: usize = 100;
+/// The room for watches is counted for paths of up to this length.
+const LONGEST_WATCHED_PATH: usize = 1 << 10;
 
 impl Connection {
-    /// Whether this read would add to the connection's many watches, and the server has no room for more.
-    pub(super) fn lacks_room_for_watch(context: &ServerContext, conn: ClientConnId, request: &Request) -> bool {
+    /// Whether this read would add a watch for which the server has no room.
+    pub(super) fn lacks_room_for_watch(context: &ServerContext, request: &Request) -> bool {
         let room = context.conns.memory().watch_room();
-        if room == usize::MAX || !changes_watches(request) || matches!(request, Request::RemoveWatches { .. }) {
+        if room == usize::MAX || !changes_watches(request) {
             return false;
         }
 
-        context
-            .tree
-            .read(|state| state.watches.len() >= room && state.watches.paths_of(conn, None).nth(FEW_WATCHES).is_some())
+        let is_long = match request {
+            Request::RemoveWatches { .. } => return false,
+            Request::Exists { path, .. }
+            | Request::GetData { path, .. }
+            | Request::GetChildren { path, .. }
+            | Request::GetChildren2 { path, .. }
+            | Request::AddWatch { path, .. } => path.len() > LONGEST_WATCHED_PATH,
+            _ => false,
+        };
+        is_long || context.tree.read(|state| state.watches.len() >= room)
     }
 
     /// Clients know what to do after a lost connection, but may not notice a missing watch.
     pub(super) fn refuse_watch(&mut self) {
-        self.refuse(Reason::TooManyWatches, "it sets many watches, and this server is short of memory");
+        self.refuse(Reason::TooManyWatches, "it sets one more watch, and this server is short of memory");
     }
 
     /// Reports how much memory this connection uses, and since when its client has hardly read anything.

@@ -13,7 +13,7 @@ use zebu_protocol::wire::client::{Listing, Outcome, Request, put_reply, reply_fr
 
 impl Connection {
     pub(super) fn read(&mut self, xid: i32, mut request: Request) {
-        if Connection::lacks_room_for_watch(&self.context, self.id(), &request) {
+        if Connection::lacks_room_for_watch(&self.context, &request) {
             return self.refuse_watch();
         }
 
