@@ -34,14 +34,17 @@ pub struct Volume {
 /// znodes counts once for each, since the check of its digest copies them.
 pub const MAX_TAIL: Volume = Volume { count: 10_000, bytes: 16 << 20 };
 
+/// So many bytes of paths count as one znode.
+const LONG_PATH: usize = 1 << 10;
+
 impl Volume {
     /// What a transaction adds to the tail, if that follows `tree`.
     fn in_tail(txn: &Txn, entry: &Bytes, tree: &Tree) -> Volume {
         let changes = match &txn.body {
-            TxnBody::Multi { txns } => txns.len(),
+            TxnBody::Multi { txns } => txns.iter().map(copies_for).sum(),
             // It doesn't name all of very many ephemerals.
             TxnBody::CloseSession { .. } => tree.ephemerals().get(&txn.header.session).map_or(0, BTreeSet::len),
-            _ => 1,
+            body => copies_for(body),
         };
         Volume { count: changes.max(1), bytes: entry.len() }
     }
@@ -59,6 +62,23 @@ impl Volume {
     const fn remove(&mut self, less: Volume) {
         self.count = self.count.saturating_sub(less.count);
         self.bytes = self.bytes.saturating_sub(less.bytes);
+    }
+}
+
+/// How many times a change of one znode counts. Its ancestors are copied too, which matters only for a very long path.
+fn copies_for(body: &TxnBody) -> usize {
+    match body {
+        TxnBody::Create { path, .. }
+        | TxnBody::CreateContainer { path, .. }
+        | TxnBody::CreateTtl { path, .. }
+        | TxnBody::SetData { path, .. }
+        | TxnBody::SetAcl { path, .. }
+        | TxnBody::Delete { path, .. }
+            if path.len() > LONG_PATH =>
+        {
+            path.match_indices('/').map(|(at, _)| at / LONG_PATH).sum::<usize>() + path.len() / LONG_PATH
+        }
+        _ => 1,
     }
 }
 
@@ -191,6 +211,13 @@ mod tests {
 
         let Replayed { tree, tail, .. } = replay.finish();
         assert_eq!((tree.applied(), tree.len(), tail.len()), (Zxid(31), Tree::new().len(), 0));
+    }
+
+    #[test]
+    fn the_ancestors_of_a_very_deep_znode_count() {
+        let delete = |path| TxnBody::Delete { container: false, path };
+        assert_eq!(copies_for(&delete("/name".repeat(200))), 1);
+        assert!(copies_for(&delete("/name".repeat(4000))) > MAX_TAIL.count);
     }
 
     /// The result is the same wherever the log is split between tree and tail.
