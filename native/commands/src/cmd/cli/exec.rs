@@ -52,7 +52,7 @@ impl Session {
             Name::DeleteAll => {
                 // As in zkCli, a negative size means 0.
                 let batch = parsed.number::<i64>("-b")?.unwrap_or(BATCH);
-                self.delete_all(path, usize::try_from(batch).unwrap_or(0)).await.map_err(Failure::with_note_on_room)
+                self.delete_all(path, usize::try_from(batch).unwrap_or(0)).await
             }
             Name::Get => self.run_get(parsed, path).await,
             Name::GetAcl => match self.ask(path, Request::GetAcl { path: path.into() }).await? {
