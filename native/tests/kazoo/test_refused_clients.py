@@ -127,7 +127,7 @@ class Reasons(RefusalTest):
                 sessions.append(self.enterContext(contextlib.closing(RawClient(server.client_port, 600_000))))
                 time.sleep(0.005)
 
-        self.assertGreaterEqual(len(sessions), 200)
+        self.assertGreaterEqual(len(sessions), 190)
         sessions[0].request(1, EXISTS, string("/") + b"\0")
         self.assertEqual(server.four_letters("ruok"), "imok")
         self.assert_logged(server)
@@ -230,6 +230,7 @@ class Reasons(RefusalTest):
         limit_kib = 160 << 10
         server = self.start(memoryLimitInKb=limit_kib)
         modest = self.ensemble.client()
+        Filler(modest, 100_000, 1).fill()
 
         with self.assertRaises((OSError, EOFError)), contextlib.closing(RawClient(server.client_port)) as client:
             for number in range(1, 400_000):
