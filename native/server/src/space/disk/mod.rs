@@ -163,7 +163,10 @@ impl Disk {
     fn log_limit(&self, purges: bool, purged: i64) -> Option<u64> {
         let files: i64 = self.snapshots.iter().chain(&self.logs).map(|(_, bytes)| bytes).sum();
         let can_make_room = purges && self.free + files > self.room_for_snapshots();
-        let room = (purged - self.snapshot).min(self.free) - self.floor();
+
+        // If no snapshot fits any more, large updates are refused already, and small ones may use the rest.
+        let (beside_snapshot, rest) = (purged - self.snapshot - self.floor(), self.free - self.floor());
+        let room = if beside_snapshot < 0 { rest } else { beside_snapshot.min(rest) };
         (self.has_logs && !can_make_room && !self.is_ample()).then_some(room.max(0).unsigned_abs())
     }
 

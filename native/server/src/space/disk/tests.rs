@@ -206,3 +206,13 @@ fn a_server_with_one_snapshot_makes_more_while_they_still_fit() {
         assert!((0..3000).all(|_| model.write(MIB, 0)), "{room_mib} MiB");
     }
 }
+
+#[test]
+fn the_log_has_a_limit_unless_snapshots_can_always_make_room() {
+    let disk = Disk { snapshot: 100 * MIB, ..Model::new(1000, 3).disk };
+    let limit = |free_mib| Disk { free: free_mib * MIB + disk.floor(), ..disk.clone() }.outlook(true).log_limit;
+
+    assert_eq!(limit(600), None);
+    assert_eq!(limit(130), Some(30 << 20));
+    assert_eq!(limit(80), Some(80 << 20), "other files have taken the room of a snapshot");
+}
