@@ -6,7 +6,6 @@
 //! grows.
 
 use super::shortage::Restriction;
-use zebu_protocol::tree::Tree;
 
 /// The share of the limit, in percent, at which the data stops growing.
 const MARK: u64 = 80;
@@ -32,14 +31,6 @@ const COPIES: u64 = 3;
 
 /// The share of the limit that new gaps must have before they are closed.
 const LEAST_GAPS: u64 = 3;
-
-/// About the memory that a znode needs in addition to its size in a snapshot.
-const ZNODE_OVERHEAD: u64 = 128;
-
-/// About the memory that a tree needs without gaps.
-pub fn memory_of(tree: &Tree) -> u64 {
-    tree.snapshot_size() + tree.len() as u64 * ZNODE_OVERHEAD
-}
 
 /// The bytes of writes per second whose copies fit, with the gaps that they leave until the next defragmentation. `None`
 /// if there is plenty of room.

@@ -16,7 +16,6 @@ mod volumes;
 mod warnings;
 
 pub use disk::SnapshotAdvice;
-pub use memory::memory_of;
 pub use monitor::{Monitor, Watched, purge_if_short};
 pub use shortage::{Capacity, Restriction, Shortage};
 pub use volumes::{log_file_limit, log_reserve};

@@ -1,8 +1,6 @@
 //! The thread that measures the disks and the memory, and begins purges.
 
-use super::memory::{
-    GapWatch, MemoryWatch, SPARE_CONNECTIONS, SPARE_WATCHES, memory_of, memory_pace, room_for, room_for_clients,
-};
+use super::memory::{GapWatch, MemoryWatch, SPARE_CONNECTIONS, SPARE_WATCHES, memory_pace, room_for, room_for_clients};
 use super::purges::Purges;
 use super::snapshot_sizes::SnapshotSizes;
 use super::volumes::{self, Measured, Needs, Volumes};
@@ -17,7 +15,7 @@ use crate::store::purge::purge;
 use crate::store::shared_tree::SharedTree;
 use crate::support::allocator;
 use crate::support::files::{self, FileError};
-use crate::support::memory_limit::{is_high, usable_memory};
+use crate::support::memory_limit::{is_high, memory_of, usable_memory};
 use std::collections::BTreeSet;
 use std::io;
 use std::num::NonZeroU64;

@@ -1,9 +1,8 @@
 //! Keeps the memory of a replay as low as it was while the server wrote that log.
 
 use crate::metrics::process::resident_bytes;
-use crate::space::memory_of;
 use crate::support::allocator;
-use crate::support::memory_limit::{is_high, usable_memory};
+use crate::support::memory_limit::{is_high, memory_of, usable_memory};
 use zebu_protocol::tree::{Defragmentation, Tree};
 
 /// The bytes of log between two looks at the resident memory.
