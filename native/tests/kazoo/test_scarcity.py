@@ -153,6 +153,7 @@ class Scarcity(EnsembleTest):
         ensemble.start()
         for number in range(32):
             client.create(f"/{number}", value)
+        wait_for("it has measured", lambda: int(ensemble[1].monitored().get("zk_next_snapshot_bytes", 0)) > 15_000_000)
         synced(ensemble.client(ensemble[1]))
 
         ensemble[1].pause()
