@@ -43,7 +43,8 @@ impl Defragmenter {
         }
 
         if self.pass.is_none() && findings.defragmentations != self.begun_for {
-            (self.begun_for, self.pass) = (findings.defragmentations, Some(Defragmentation::default()));
+            self.begun_for = findings.defragmentations;
+            self.pass = Some(Defragmentation::default());
         }
 
         let now = Instant::now();

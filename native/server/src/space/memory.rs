@@ -139,7 +139,8 @@ impl GapWatch {
         let has_gaps = excess - self.least_excess >= i128::from(least) && turnover - self.turnover >= least;
         let is_due = has_gaps && resident > limit / 2;
         if is_due {
-            (self.least_excess, self.turnover) = (excess, turnover);
+            self.least_excess = excess;
+            self.turnover = turnover;
         }
         is_due
     }

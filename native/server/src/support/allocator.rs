@@ -25,7 +25,9 @@ pub fn set(allocator: Allocator) {
 
 /// See [`Allocator::collect`].
 pub(crate) fn collect() {
-    ALLOCATOR.get().into_iter().for_each(|allocator| (allocator.collect)());
+    if let Some(allocator) = ALLOCATOR.get() {
+        (allocator.collect)();
+    }
 }
 
 /// See [`Allocator::return_at_once`].

@@ -76,7 +76,7 @@ impl ListBudget {
     /// About what an entry needs beside its path: its places in lists that grow, and a session id in the text.
     const PER_ENTRY: usize = 80;
 
-    /// What the server's memory has room for now.
+    /// A budget of the memory that the server has left.
     pub fn of(context: &ServerContext) -> ListBudget {
         ListBudget { room: context.conns.memory().unused_room(), used: 0 }
     }

@@ -8,7 +8,7 @@ use zebu_protocol::id::{ConnId, Zxid};
 use zebu_protocol::input::Input;
 use zebu_protocol::wire::peer::PeerMsg;
 
-/// The unacknowledged writes of the followers whose log has a limit. Usually there is none.
+/// Counts the unacknowledged writes of each follower that has reported a log limit. Usually no follower has.
 #[derive(Debug, Default)]
 pub(super) struct Unacknowledged {
     followers: BTreeMap<ConnId, Follower>,
