@@ -144,7 +144,8 @@ fn begun(snapshot_dir: &Path) -> Result<Vec<Begun>, FileError> {
 /// Removes incomplete files.
 pub fn forget_unfinished(snapshot_dir: &Path) -> Result<(), FileError> {
     for (name, path) in files::listing(snapshot_dir)? {
-        if name.ends_with(".tmp") && (name.starts_with(PREFIX) || name.starts_with("snapshot.")) {
+        let stem = name.strip_suffix(".tmp").unwrap_or_default();
+        if stem.starts_with(PREFIX) || stem.starts_with("snapshot.") {
             files::remove(&path)?;
         }
     }

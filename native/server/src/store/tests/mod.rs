@@ -411,6 +411,19 @@ fn a_leaders_state_replaces_all_data_also_after_an_interruption() {
 }
 
 #[test]
+fn a_start_removes_only_the_incomplete_files_of_a_server() {
+    let (disk, ..) = three();
+    let files =
+        [("snapshot.3.tmp", false), ("snapshot.upload.tmp", false), ("snapshot.tmp", true), ("install.tmp", true)];
+    for (name, _) in files {
+        fs::write(disk.dir().join(name), "part").expect("written");
+    }
+
+    assert_eq!(disk.last(), Ok(z(3)));
+    assert_eq!(files.map(|(name, _)| (name, disk.dir().join(name).exists())), files);
+}
+
+#[test]
 fn a_damaged_record_matters_only_after_the_snapshot() {
     for (snapshot, opens) in [(1, false), (2, true), (3, true)] {
         let (disk, mut bytes, _) = three();
