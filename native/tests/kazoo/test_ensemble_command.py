@@ -121,6 +121,16 @@ def test_writes_and_sessions_outlive_kills_and_a_lost_quorum(start, connect, vot
     assert synced(client).exists("/mine").ephemeralOwner == client.client_id[0]
 
 
+def test_a_quorum_is_restored_without_a_removed_server(start, connect):
+    zebu = start(os.environ["ZEBU"], "ensemble", "--set", "reconfigEnabled=true", "--set", "skipACL=yes")
+    client = connect(json.loads(zebu.stdout.readline())["servers"][1]["address"])
+    client.reconfig(joining=None, leaving="1", new_members=None)
+    ask(zebu, "kill 1")
+    assert ask(zebu, "kill 2")["leader"] is None
+
+    assert ask(zebu, "restore-quorum")["leader"] in (2, 3)
+
+
 def test_clients_and_servers_use_tls(start, connect, tmp_path):
     zebu = start(os.environ["ZEBU"], "ensemble", "--tls", "--set", "sslQuorum=true", stderr=subprocess.PIPE)
     tls = json.loads(zebu.stdout.readline())["tls"]

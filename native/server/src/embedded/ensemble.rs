@@ -10,7 +10,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
 use tempfile::TempDir;
-use zebu_protocol::id::SessionId;
+use zebu_protocol::id::{ServerId, SessionId};
 use zebu_protocol::wire::notification::ServerState;
 
 /// Servers on free ports of 127.0.0.1, with ids from 1. Dropping it stops them and deletes their data.
@@ -88,10 +88,15 @@ impl Ensemble {
         wait_for(|| Ok((!self.running().any(has_leader)).then_some(())))
     }
 
-    /// Starts all servers that don't run, and waits for a leader.
+    /// Starts all servers that don't run, and waits for a leader. Those that a reconfiguration has removed stay stopped.
     pub fn restore_quorum(&mut self) -> Result<(), Error> {
-        self.members.iter_mut().filter(|member| member.server.is_none()).try_for_each(Member::start)?;
-        self.wait_for_leader().map(drop)
+        let stopped = (1..).zip(&mut self.members).filter(|(_, member)| member.server.is_none());
+        let failures: Vec<_> = stopped.filter_map(|(id, member)| Some((ServerId(id), member.start().err()?))).collect();
+
+        match failures.into_iter().find(|(id, _)| !self.was_removed(*id)) {
+            Some((_, failure)) => Err(failure),
+            None => self.wait_for_leader().map(drop),
+        }
     }
 
     /// Ends a session as if its timeout had passed, and returns when its ephemeral znodes are gone on all running servers.
@@ -170,6 +175,10 @@ impl Ensemble {
     fn has_quorum(&self) -> bool {
         let ids = self.running().map(|server| server.context.cfg.id).collect();
         self.running().any(|server| server.context.members.lock().has_quorum(&ids))
+    }
+
+    fn was_removed(&self, id: ServerId) -> bool {
+        self.running().any(|server| server.context.members.lock().member(id).is_none())
     }
 
     fn agreed_leader(&self) -> Option<usize> {
