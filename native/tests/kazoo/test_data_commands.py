@@ -72,10 +72,29 @@ class DataCommands(EnsembleTest):
 
     def test_each_takes_the_configuration(self):
         other_name = shutil.copy(self.config, self.folder / "zookeeper.properties")
+        shutil.copy(self.config, self.folder)
         for command in COMMANDS:
-            for source in (self.config, self.config.parent, other_name):
+            for source in (self.config, self.folder, other_name):
                 done = self.run_on(command, source)
                 self.assertEqual((done.returncode, done.stderr), (0, ""), f"{command} {source}")
+
+    def test_each_takes_a_copied_directory_for_the_copy(self):
+        copy = self.ensemble.folder / "copy"
+        shutil.copy(self.config, self.folder)
+        shutil.copytree(self.folder, copy)
+        before = self.files()
+
+        self.assertIn(f"removed {copy}/logs", zebu("purge", copy).stdout)
+        self.assertEqual(self.files(), before)
+
+        for file in copy.glob("*/version-2/[sl]*"):
+            file.write_text("This is no snapshot and no log.")
+        for command in COMMANDS.keys() - {"purge"}:
+            self.assertNotEqual(self.run_on(command, copy).returncode, 0, command)
+
+    def test_none_follows_a_directory_to_data_outside_of_it(self):
+        for command in COMMANDS:
+            self.assertIn(f"give {self.config}", self.run_on(command, self.config.parent).stderr, command)
 
     def test_each_names_the_part_that_it_cant_find(self):
         for source, part, complete in [(self.data, "log", "snapshot"), (self.logs, "snapshot", "log")]:

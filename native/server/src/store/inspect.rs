@@ -11,7 +11,7 @@ use crate::platform::dir_lock::DirLock;
 use crate::support::files::{self, FileError, ReadAhead};
 use std::fs::File;
 use std::io::Read as _;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 use zebu_protocol::disk::names::{self, Compression, DataFile};
 use zebu_protocol::disk::txn_log::{HEADER_SIZE, LogEnd, LogRecord, LogScanner, LogSource as _};
 use zebu_protocol::id::{Epoch, Zxid};
@@ -51,6 +51,14 @@ impl Folders {
     pub fn in_use(&self) -> bool {
         DirLock::is_held(&self.snapshots) || DirLock::is_held(&self.logs)
     }
+}
+
+/// The data directory inside `dir` that is `original` or a copy of it. The longest matching end of the path is used,
+/// because `dataDir` and `dataLogDir` may have the same last component.
+pub fn find_inside(dir: &Path, original: &Path) -> Option<PathBuf> {
+    let ends = (0..original.iter().count()).map(|skipped| original.iter().skip(skipped).collect::<PathBuf>());
+    let inner = ends.filter(|end| end.components().all(|part| matches!(part, Component::Normal(_))));
+    inner.map(|end| dir.join(end)).find(|found| version_2(found).is_ok())
 }
 
 fn version_2(dir: &Path) -> Result<PathBuf, NoData> {

@@ -5,7 +5,7 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use zebu_protocol::disk::names;
 use zebu_server::config_file::{ConfigError, DataDirs, properties};
-use zebu_server::store::inspect::{Folders, NoData};
+use zebu_server::store::inspect::{Folders, NoData, find_inside};
 use zebu_server::store::{dir_marker, replaced_files};
 use zebu_server::support::files::{self, FileError};
 
@@ -34,6 +34,11 @@ pub enum LocationError {
         .file.display(), .dir.display(), if .dir.is_relative() { ", in the directory where it is started" } else { "" }
     )]
     NamesNoData { file: PathBuf, key: &'static str, dir: PathBuf },
+    #[error(
+        "{} has no data. If you mean the data in {}, give {}",
+        .dir.display(), .named.display(), .dir.join("zoo.cfg").display()
+    )]
+    DataOutside { dir: PathBuf, named: PathBuf },
     #[error("{} is a single snapshot or log; give its directory, or the server's zoo.cfg", .0.display())]
     SingleFile(PathBuf),
     #[error(
@@ -55,7 +60,7 @@ pub enum LocationError {
 }
 
 impl Location {
-    /// `path` is a `zoo.cfg`, a directory with one, a `dataDir` or its `version-2`.
+    /// `path` is a `zoo.cfg`, a directory with one and its data, a `dataDir` or its `version-2`.
     pub fn find(path: &Path, log_dir: Option<&Path>) -> Result<Location, LocationError> {
         let is_file = path.metadata().map_err(FileError::new("can't open", path))?.is_file();
         if is_file && has_name_of_data(path) {
@@ -65,11 +70,25 @@ impl Location {
             return Location::of_config(path, log_dir);
         }
 
-        let inside = path.join("zoo.cfg");
-        if Folders::find(path, None).is_err() && inside.is_file() {
-            return Location::of_config(&inside, log_dir);
+        if Folders::find(path, None).is_err() && path.join("zoo.cfg").is_file() {
+            return Location::of_home(path, log_dir);
         }
         Ok(Location { folders: Folders::find(path, log_dir)?, retain: None })
+    }
+
+    /// In a copy of a server's directory, the `zoo.cfg` still names the original. That must not be touched.
+    fn of_home(dir: &Path, log_dir: Option<&Path>) -> Result<Location, LocationError> {
+        let file = dir.join("zoo.cfg");
+        let DataDirs { data, logs, retain } = DataDirs::read(&file)?;
+        let Some(own_data) = find_inside(dir, &data) else {
+            return Err(LocationError::DataOutside { dir: dir.into(), named: data });
+        };
+        if files::is_same(&own_data, &data) {
+            return Location::of_config(&file, log_dir);
+        }
+
+        let own_logs = find_inside(dir, &logs);
+        Ok(Location { folders: Folders::find(&own_data, log_dir.or(own_logs.as_deref()))?, retain: Some(retain) })
     }
 
     fn of_config(file: &Path, log_dir: Option<&Path>) -> Result<Location, LocationError> {

@@ -11,7 +11,7 @@ use zebu_config_file::timeouts;
 use zebu_protocol::config::Ensemble;
 use zebu_protocol::id::ServerId;
 use zebu_server::config_file::properties::{self, Entry};
-use zebu_server::store::inspect::Folders;
+use zebu_server::store::inspect::{Folders, find_inside};
 use zebu_server::support::files::{self, FileError};
 use zebu_stream::Timeouts;
 
@@ -121,13 +121,10 @@ impl ConfigFile {
         Ok(Folders::find(&data, self.path("dataLogDir").as_deref())?)
     }
 
-    /// A copy, beside this file, of the directory that `key` names by an absolute path. The longest matching end of
-    /// the path is used, because `dataDir` and `dataLogDir` may have the same last component.
+    /// A copy, beside this file, of the directory that `key` names by an absolute path.
     fn copy_of(&self, key: &str) -> Option<PathBuf> {
         let named = self.value(key).map(Path::new).filter(|path| path.is_absolute())?;
-        let ends = (1..named.iter().count()).map(|skipped| named.iter().skip(skipped).collect::<PathBuf>());
-        let found = ends.map(|end| self.file.with_file_name(end)).find(|dir| Folders::find(dir, None).is_ok())?;
-        (fs::canonicalize(&found).ok() != fs::canonicalize(named).ok()).then_some(found)
+        find_inside(self.file.parent()?, named).filter(|found| !files::is_same(found, named))
     }
 
     /// The folders of a copied `dataDir`. The original `dataLogDir` is used only if no log was copied.
