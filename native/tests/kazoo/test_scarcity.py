@@ -10,6 +10,7 @@ import signal
 import struct
 from concurrent.futures import ThreadPoolExecutor
 
+from backups import post
 from command_line import zebu
 from ensemble import PATIENCE, Ensemble, EnsembleTest, synced, wait_for
 from kazoo.exceptions import BadArgumentsError, NodeExistsError
@@ -83,6 +84,22 @@ class Scarcity(EnsembleTest):
 
         self.assertIn("No space left", zebu("restore", ensemble[1].folder, config).stderr)
         self.assertEqual(list(target.glob("version-2/*")), [])
+
+    def test_a_running_server_restores_only_what_fits_beside_its_data(self):
+        limit_kib, settings = 256 << 10, OPERATED | {"admin.restore.enabled": "true"}
+        ensemble = self.begin([None], memoryLimitInKb=limit_kib, forceSync="no", **settings)
+        client, file = ensemble.client(), ensemble.folder / "backup"
+        for number in range(1200):
+            client.create(f"/{number}", os.urandom(100_000))
+        zebu("backup", file, "--from", ensemble[1].folder)
+
+        status, answer = post(ensemble[1], file.read_bytes(), "?overwrite=true")
+        self.assertEqual((status, "MiB of memory" in answer["error"]), (413, True), answer)
+
+        for number in range(1200):
+            client.delete(f"/{number}")
+        wait_for("it fits", lambda: post(ensemble[1], file.read_bytes(), "?overwrite=true")[0] == 200)
+        self.assertLess(peak_kib(ensemble[1]), limit_kib)
 
     def test_the_log_keeps_room_to_delete_all_znodes(self):
         client = self.begin([16], **AUTOPURGE).client()

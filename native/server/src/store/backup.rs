@@ -10,7 +10,6 @@ use std::fmt;
 use std::fs::File;
 use std::io::{self, BufReader, Read as _};
 use std::path::Path;
-use zebu_protocol::disk::names::Compression;
 use zebu_protocol::disk::snapshot::SnapshotPart;
 use zebu_protocol::id::{Epoch, Zxid};
 use zebu_protocol::tree::{SnapshotError, Tree, acl, digest, path};
@@ -22,19 +21,16 @@ const SKIPPED_EPOCHS: i64 = 1000;
 /// The most epochs that are skipped for the age of a backup: about eight years. Servers refuse steps of 2^23 or more.
 const MAX_AGE_EPOCHS: i64 = 1 << 22;
 
-/// Whether the file is compressed and unpacks to more than `most` bytes. Nothing is kept in memory.
+/// The size of the file without compression, or `None` if that is more than `most` bytes. Nothing is kept in memory.
 ///
 /// # Errors
 /// It can't be read or unpacked.
-pub fn unpacks_beyond(path: &Path, most: u64) -> Result<bool, Unusable> {
+pub fn unpacked_size(path: &Path, most: u64) -> Result<Option<u64>, Unusable> {
     let (_, compression) = kind_of_snapshot(path)?;
-    if matches!(compression, Compression::None) {
-        return Ok(false);
-    }
     let file = File::open(path).map_err(FileError::new("can't open", path))?;
     let mut unpacked = decompress(BufReader::new(file), compression).take(most.saturating_add(1));
     match io::copy(&mut unpacked, &mut io::sink()) {
-        Ok(size) => Ok(size > most),
+        Ok(size) => Ok((size <= most).then_some(size)),
         Err(error) if error.raw_os_error().is_some() => Err(FileError::new("can't read", path)(error).into()),
         Err(error) => Err(Unusable::Wrong(error.to_string())),
     }

@@ -38,5 +38,10 @@ pub fn is_high(resident: u64) -> bool {
 
 /// About the memory that a tree needs without gaps.
 pub fn memory_of(tree: &Tree) -> u64 {
-    tree.snapshot_size() + tree.len() as u64 * ZNODE_OVERHEAD
+    memory_of_snapshot(tree.snapshot_size(), tree.len() as u64)
+}
+
+/// The same for the tree in an uncompressed snapshot.
+pub fn memory_of_snapshot(bytes: u64, znodes: u64) -> u64 {
+    bytes + znodes * ZNODE_OVERHEAD
 }

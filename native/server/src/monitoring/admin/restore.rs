@@ -7,12 +7,14 @@ use super::response::{failure, success};
 use crate::audit::AuditResult;
 use crate::config_file::{Admin, RestorePolicy};
 use crate::context::{OwnerRequest, ServerContext};
+use crate::metrics::process::resident_bytes;
 use crate::platform::file::free_space;
 use crate::space::log_reserve;
-use crate::store::backup::{Backup, unpacks_beyond};
+use crate::store::backup::{Backup, unpacked_size};
 use crate::store::request::{RestoreRefusal, StagedBackup, StoreRequest, is_empty, restored_zxid};
 use crate::store::snapshots::{self, Unusable};
 use crate::support::files::{self, FileError};
+use crate::support::memory_limit::{memory_of_snapshot, usable_memory};
 use axum::body::Body;
 use axum::http::{Response, StatusCode};
 use futures_core::Stream as _;
@@ -52,6 +54,9 @@ const UNPACKED_ALLOWANCE: u64 = 16 << 20;
 /// How many times its size it may unpack to beyond that, so that a small request can't use up the memory.
 const MAX_UNPACKED_RATIO: u64 = 100;
 
+/// The share of the usable memory, in percent, that the old and the new tree may fill together.
+const MAX_MEMORY_SHARE: u64 = 90;
+
 /// Why a restore failed.
 #[derive(Debug, thiserror::Error)]
 enum RestoreError {
@@ -72,6 +77,12 @@ enum RestoreError {
     TooLarge(u64),
     #[error("the backup unpacks to more than {0} bytes; send it uncompressed, or use zebu restore")]
     UnpacksTooLarge(u64),
+    #[error(
+        "the backup needs about {} MiB of memory beside the present data, and this server can spare {} MiB; stop all \
+         servers and use zebu restore",
+        .needed >> 20, .spare >> 20
+    )]
+    NoMemory { needed: u64, spare: u64 },
     #[error("the request body is not a usable snapshot: {0}")]
     Invalid(#[from] Unusable),
     #[error("the backup's epoch {0} is too far ahead of the ensemble's epoch; stop all servers and use zebu restore")]
@@ -97,7 +108,7 @@ impl RestoreError {
             Self::Disabled | Self::NoLeader | Self::Discarded => StatusCode::SERVICE_UNAVAILABLE,
             Self::Running | Self::TooEarly(_) => StatusCode::TOO_MANY_REQUESTS,
             Self::Upload(_) | Self::Invalid(Unusable::Wrong(_)) => StatusCode::BAD_REQUEST,
-            Self::TooLarge(_) | Self::UnpacksTooLarge(_) => StatusCode::PAYLOAD_TOO_LARGE,
+            Self::TooLarge(_) | Self::UnpacksTooLarge(_) | Self::NoMemory { .. } => StatusCode::PAYLOAD_TOO_LARGE,
             Self::FarAhead(_) | Self::NotLeader(_) | Self::Refused(_) => StatusCode::CONFLICT,
             Self::Invalid(Unusable::Unreadable(_)) | Self::Unconfirmed | Self::File(_) => {
                 StatusCode::INTERNAL_SERVER_ERROR
@@ -165,10 +176,10 @@ impl Restores {
         if self.policy == RestorePolicy::OnlyEmpty && !self.context.tree.read(|state| is_empty(&state.tree)) {
             return Err(RestoreRefusal::NotEmpty.into());
         }
-        let result = self.receive(body).and_then(|backup| {
+        let result = self.receive(body).and_then(|(backup, size)| {
             // The client decides how long the upload takes.
             attempt.check_blocking()?;
-            self.restore(&backup, overwrite).map(|()| backup.zxid)
+            self.restore(&backup, size, overwrite).map(|()| backup.zxid)
         });
         for path in [self.dir.join(UPLOAD), self.dir.join(STAGED), files::beside(&self.dir.join(STAGED))] {
             if let Err(error) = files::remove(&path) {
@@ -183,7 +194,8 @@ impl Restores {
         result
     }
 
-    fn receive(&self, body: Body) -> Result<Backup, RestoreError> {
+    /// Returns the backup, and its size without compression.
+    fn receive(&self, body: Body) -> Result<(Backup, u64), RestoreError> {
         let path = self.dir.join(UPLOAD);
         let file = files::data_options().create(true).truncate(true).open(&path);
         let mut file = file.map_err(FileError::new("can't create", &path))?;
@@ -205,13 +217,11 @@ impl Restores {
             file.write_all(&piece).map_err(FileError::new("can't write", &path))?;
         }
         let most = size.saturating_mul(MAX_UNPACKED_RATIO).max(UNPACKED_ALLOWANCE).min(most);
-        if unpacks_beyond(&path, most)? {
-            return Err(RestoreError::UnpacksTooLarge(most));
-        }
-        Ok(Backup::open(&path)?)
+        let unpacked = unpacked_size(&path, most)?.ok_or(RestoreError::UnpacksTooLarge(most))?;
+        Ok((Backup::open(&path)?, unpacked))
     }
 
-    fn restore(&self, backup: &Backup, overwrite: bool) -> Result<(), RestoreError> {
+    fn restore(&self, backup: &Backup, size: u64, overwrite: bool) -> Result<(), RestoreError> {
         let context = &self.context;
         let serving = context.serving().filter(|serving| !serving.is_read_only()).ok_or(RestoreError::NoLeader)?;
         let (is_empty, digest) = context.tree.read(|state| (is_empty(&state.tree), state.tree.digest()));
@@ -226,6 +236,8 @@ impl Restores {
         if backup.zxid.epoch().0 - serving.epoch.0 > MAX_EPOCH_STEP {
             return Err(RestoreError::FarAhead(backup.zxid.epoch()));
         }
+        require_memory(memory_of_snapshot(size, backup.znodes))?;
+
         info!("AdminServer: replacing all data with a backup: {backup}");
         let zxid = restored_zxid(serving.epoch);
         let staged = Box::new(self.stage(backup, zxid, overwrite)?);
@@ -261,4 +273,11 @@ impl Restores {
         let is_kept = self.dir.join(names::snapshot(zxid, Compression::None)).exists();
         if is_kept { Ok(()) } else { Err(RestoreError::Discarded) }
     }
+}
+
+/// The leader serves the old tree while it loads the new one.
+fn require_memory(needed: u64) -> Result<(), RestoreError> {
+    let allowed = usable_memory() as u64 / 100 * MAX_MEMORY_SHARE;
+    let spare = allowed.saturating_sub(resident_bytes().unwrap_or(0) as u64);
+    if needed > spare { Err(RestoreError::NoMemory { needed, spare }) } else { Ok(()) }
 }
