@@ -87,6 +87,25 @@ fn every_workload_reports_what_it_did_and_leaves_nothing() {
 }
 
 #[test]
+fn znodes_that_were_there_before_stay() {
+    let mut ensemble = Ensemble::new(1, "");
+    ensemble.start();
+    let (to, mut client) = (hosts(&ensemble), ensemble.servers[0].client());
+    let paths = ["/leaf", "/app", "/app/watched"];
+    for path in paths {
+        client.create(path, "mine").expect("an answer").expect("created");
+    }
+
+    for root in ["/leaf", "/app"] {
+        report(&["watch", "--watchers", "1", "--changes", "1", "--root", root, "-s", &to]);
+        assert_eq!(client.read(&format!("{root}/zebu-bench")), None);
+    }
+    for path in paths {
+        assert_eq!(client.read(path).as_deref(), Some("mine"), "{path}");
+    }
+}
+
+#[test]
 fn multis_are_counted_and_a_failed_one_ends_the_benchmark() {
     let mut ensemble = Ensemble::new(1, "");
     ensemble.start();

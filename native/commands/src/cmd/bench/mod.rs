@@ -14,6 +14,7 @@ mod pool;
 mod processes;
 mod progress;
 mod report;
+mod root;
 mod sessions;
 mod target;
 mod template;
@@ -33,8 +34,6 @@ use std::time::Instant;
 use target::Target;
 use workload::Workload;
 use zebu_client::client::ConnectString;
-use zebu_protocol::error::ZkError;
-use zebu_protocol::wire::client::Request;
 
 /// Benchmark Zebu or any other ZooKeeper server.
 #[derive(Debug, clap::Args)]
@@ -89,7 +88,7 @@ struct Common {
     /// Write the results as JSON to this file. With `-`, the JSON replaces the table on standard output.
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Znode below which the benchmark creates its znodes.
+    /// Znode below which the benchmark creates its znodes. If it exists and is not from a benchmark, its child zebu-bench is used.
     #[arg(long, value_name = "PATH", default_value = "/zebu-bench")]
     root: String,
     /// Session timeout to request.
@@ -197,12 +196,12 @@ fn measure(args: &Args) -> Result<(), BenchError> {
         (None, None) => 1,
     };
     let mut progress = BenchProgress::new(rounds * targets.len());
+    let mut roots = Vec::new();
     for target in &targets {
         progress.say(format!("{}: preparing", target.name));
-        let mut session = target.session()?;
-        session.ensure(&common.root)?;
-        session.close()?;
-        workload.prepare(target, &common.root, &progress)?;
+        let root = root::claim(target, &common.root)?;
+        workload.prepare(target, &root, &progress)?;
+        roots.push(root);
     }
     let own = Processes { pids: vec![std::process::id()] };
     let (begun, cpu) = (Instant::now(), own.cpu_seconds()?);
@@ -215,25 +214,21 @@ fn measure(args: &Args) -> Result<(), BenchError> {
         })
         .collect();
     for round in 0..rounds {
-        let mut order: Vec<_> = targets.iter().zip(&mut measured).collect();
+        let mut order: Vec<_> = targets.iter().zip(&roots).zip(&mut measured).collect();
         if round % 2 == 1 {
             order.reverse();
         }
-        for (target, measured) in order {
+        for ((target, root), measured) in order {
             progress.say(format!("{}: round {} of {rounds}", target.name, round + 1));
-            measured.rounds.push(workload.round(target, &common.root, &progress)?);
+            measured.rounds.push(workload.round(target, root, &progress)?);
             progress.turn();
         }
     }
     let generator_cpu = (own.cpu_seconds()? - cpu) / begun.elapsed().as_secs_f64().max(1e-9);
-    for target in &targets {
+    for (target, root) in targets.iter().zip(&roots) {
         progress.say(format!("{}: cleaning up", target.name));
-        workload.clean(target, &common.root, &progress)?;
-        let mut session = target.session()?;
-        let delete = Request::Delete { path: common.root.clone(), version: -1 };
-        // Keeps the root if it has znodes of other clients.
-        session.must("delete a znode", &delete, &[ZkError::NotEmpty, ZkError::NoNode])?;
-        session.close()?;
+        workload.clean(target, root, &progress)?;
+        root::release(target, root)?;
     }
     progress.end();
     let report = Report::new(workload.describe(), measured, generator_cpu);
