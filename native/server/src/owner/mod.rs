@@ -200,6 +200,9 @@ impl Owner<'_> {
             step(server, now, Input::Tick, fx, recorder, readers);
         }
 
+        if self.admission.has_left_leader() {
+            self.leaderless = Leaderless::default();
+        }
         self.leaderless.check(server.peer(), self.outputs.election.as_ref(), now.mono);
         self.foreign_data.check(server.peer(), now.mono);
         self.lineage.check(server.peer(), now.mono);

@@ -33,6 +33,11 @@ struct Left {
 }
 
 impl ApacheLeader {
+    /// Whether this server keeps away from a leader now.
+    pub fn is_left(&self) -> bool {
+        self.left.is_some()
+    }
+
     /// Takes out of a batch what comes from a leader that this server leaves. `own` is what its own space forbids.
     pub fn apply(
         &mut self,

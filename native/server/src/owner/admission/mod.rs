@@ -59,6 +59,11 @@ impl Admission {
         &self.findings
     }
 
+    /// Whether this server has left its leader on purpose. It has logged why.
+    pub fn has_left_leader(&self) -> bool {
+        self.apache_leader.is_left()
+    }
+
     /// Replaces the writes of a batch that are refused, and takes out what the core must not see.
     pub fn apply(&mut self, batch: &mut Batch, server: &Server<SharedTree>, outputs: &Outputs) {
         let context = &outputs.context;
