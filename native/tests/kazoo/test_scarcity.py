@@ -204,6 +204,24 @@ class Scarcity(EnsembleTest):
         for server in ensemble.servers.values():
             self.assertLess(peak_kib(server), limit_kib)
 
+    def test_a_recording_gives_way_when_the_memory_fills(self):
+        limit_kib, recording = 256 << 10, {"recording.dir": lambda server: server.folder / "recording"}
+        ensemble = self.begin([None], memoryLimitInKb=limit_kib, forceSync="no", **recording)
+        filler = Filler(ensemble.client(), 25_000, 20)
+        filler.fill()
+        ensemble[1].wait_for_log("no room for a copy of its tree")
+        self.assertLess(peak_kib(ensemble[1]), limit_kib * 0.92)
+
+        ensemble[1].stop()
+        client = ensemble.start().client()
+        self.assertEqual(filler.lost(client), set())
+        self.assertLess(peak_kib(ensemble[1]), limit_kib * 0.92)
+
+        begun = len(ensemble.log_lines("recording inputs to"))
+        for path in filler.created:
+            client.delete(path)
+        wait_for("it records again", lambda: len(ensemble.log_lines("recording inputs to")) > begun)
+
     def test_what_stays_from_batches_of_many_sizes_does_not_fill_the_memory(self):
         limit_kib = 256 << 10
         server = self.begin([None], memoryLimitInKb=limit_kib, forceSync="no", snapCount=1_000_000)[1]

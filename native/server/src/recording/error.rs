@@ -17,6 +17,11 @@ pub enum RecordError {
     #[error("less than {0} MiB are free on the disk that also holds the server's data; free some space")]
     LowSpace(u64),
     #[error(
+        "the server uses {} of {} MiB of memory, which leaves no room for a copy of its tree; raise its memory limit",
+        .resident >> 20, .usable >> 20
+    )]
+    LowMemory { resident: usize, usable: usize },
+    #[error(
         "a checkpoint (the znodes and the last commitLogCount transactions) needs more than a quarter of \
          recording.maxSizeInMb; raise that limit, or lower commitLogCount"
     )]

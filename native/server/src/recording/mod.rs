@@ -13,6 +13,8 @@ mod file;
 #[cfg(feature = "recording")]
 mod folder;
 #[cfg(feature = "recording")]
+mod memory;
+#[cfg(feature = "recording")]
 pub mod player;
 #[cfg(feature = "recording")]
 mod queue;

@@ -1,5 +1,6 @@
 //! The owner thread's part of a recording: encodes inputs and computes digests. It does no I/O.
 
+use super::memory::require_room_for_copy;
 use super::queue::{CAPACITY, Mode, Queue};
 use super::writer::Writer;
 use crate::config_file::ZooCfg;
@@ -14,7 +15,7 @@ use zebu_protocol::input::Input;
 use zebu_protocol::server::{ReadStore, Server};
 use zebu_protocol::time::Now;
 use zebu_recording::digest::Digest;
-use zebu_recording::format::{Entry, Position, Process};
+use zebu_recording::format::{Entry, Origin, Position, Process};
 
 /// How long a server that has stopped waits for the end of its recording.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -42,14 +43,19 @@ impl Recorder {
         let writer = Writer { cfg: cfg.recording.clone()?, data_dirs, queue: queue.clone() };
         let process = Process { server: cfg.id, started: now.mono };
         let position = Position { process, inputs: 0, now, digest: Digest::default() };
-        let (first, effects) = (Box::new((position, server.checkpoint())), effects.to_vec());
+        let (first, origin) = match require_room_for_copy() {
+            Ok(()) => (Some(Box::new((position, server.checkpoint()))), Origin::Start(effects.to_vec())),
+            Err(error) => (None, Origin::Gap(error.to_string())),
+        };
+        let batch = first.is_some().then(Batch::default);
+
         if let Err(error) =
-            thread::Builder::new().name("zebu-recording".into()).spawn(move || writer.run(first, effects))
+            thread::Builder::new().name("zebu-recording".into()).spawn(move || writer.run(first, origin))
         {
             warn!("can't create the thread for the recording: {error}; the server continues without recording");
             return None;
         }
-        Some(Recorder { queue, position, batch: Some(Batch::default()) })
+        Some(Recorder { queue, position, batch })
     }
 
     /// Records an input. This comes before the core's step, so that an input that causes a panic is recorded too.

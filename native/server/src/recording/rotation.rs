@@ -6,6 +6,7 @@
 use super::error::RecordError;
 use super::file::RecordingFile;
 use super::folder::Folder;
+use super::memory::{MemoryCheck, require_room_for_copy};
 use crate::support::files::FileError;
 use parking_lot::Mutex;
 use std::fs::File;
@@ -32,6 +33,7 @@ impl<'scope> Rotation<'scope> {
         current: &RecordingFile,
         folder: &Arc<Mutex<Folder>>,
     ) -> Result<Rotation<'scope>, RecordError> {
+        require_room_for_copy()?;
         let end = current.size();
         let mut source = File::open(current.path()).map_err(FileError::new("can't open", current.path()))?;
         let mut next = RecordingFile::create(folder)?;
@@ -66,7 +68,9 @@ fn final_state(file: impl Read) -> Result<(Head, Server<Unshared>), RecordError>
     let mut position = reader.head()?.position;
     let mut server = reader.checkpoint()?;
     let mut fx = Effects::new();
+    let mut memory = MemoryCheck::default();
     while let Some(entry) = reader.entry()? {
+        memory.run()?;
         match entry {
             Entry::Time(now) => position.now = now,
             Entry::Input(input) => {

@@ -3,6 +3,7 @@
 use super::error::RecordError;
 use super::file::RecordingFile;
 use super::folder::Folder;
+use super::memory::{MemoryCheck, require_room_for_copy};
 use super::queue::{Checkpoint, Queue, Work};
 use super::rotation::Rotation;
 use crate::config_file::RecordingCfg;
@@ -12,7 +13,6 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 use tracing::{info, warn};
-use zebu_protocol::effect::Effect;
 use zebu_recording::format::{Entry, Head, Origin};
 
 /// The time between two writes. Meanwhile the owner thread has nobody to wake up, and larger pieces compress better.
@@ -33,9 +33,8 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// Records until the server stops. `first` and `effects` are the result of the server's start.
-    pub fn run(&self, first: Checkpoint, effects: Vec<Effect>) {
-        let (mut first, mut origin) = (Some(first), Origin::Start(effects));
+    /// Records until the server stops. `first` is its state after the start, if there was room for a copy.
+    pub fn run(&self, mut first: Option<Checkpoint>, mut origin: Origin) {
         let mut pause = PAUSE_MIN;
         loop {
             let begun = Instant::now();
@@ -62,6 +61,9 @@ impl Writer {
         let folder = Arc::new(Mutex::new(Folder::open(&self.cfg, &self.data_dirs)?));
         // This comes first, so that the owner thread doesn't copy its state for a disk that still fails.
         let mut file = RecordingFile::create(&folder)?;
+        if first.is_none() {
+            require_room_for_copy()?;
+        }
         let Some(checkpoint) = first.or_else(|| self.queue.request_checkpoint()) else { return Ok(()) };
         let (position, server) = *checkpoint;
         file.write_checkpoint(&Head { position, origin }, &server)?;
@@ -70,7 +72,9 @@ impl Writer {
         info!("recording inputs to {} (size limit: {} MiB)", self.cfg.dir.display(), self.cfg.max_size >> 20);
         thread::scope(|scope| {
             let mut rotation: Option<Rotation<'_>> = None;
+            let mut memory = MemoryCheck::default();
             loop {
+                memory.run()?;
                 match self.queue.take() {
                     Work::Entries(entries) => file.append(&entries)?,
                     Work::Overflow => {

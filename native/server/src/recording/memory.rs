@@ -1,0 +1,39 @@
+//! A recording needs copies of the tree, and buffers. It gives way before the server would be short of memory.
+
+use super::error::RecordError;
+use crate::metrics::process::resident_bytes;
+use crate::support::memory_limit::usable_memory;
+use std::time::{Duration, Instant};
+
+/// The share of the usable memory, in percent, up to which a server records. At 80 % it would refuse writes.
+const MAX_SHARE: usize = 70;
+
+/// The time between two looks at the resident memory.
+const INTERVAL: Duration = Duration::from_millis(10);
+
+/// Checks the memory during long work.
+#[derive(Default)]
+pub struct MemoryCheck {
+    last: Option<Instant>,
+}
+
+impl MemoryCheck {
+    /// Fails if the server uses too much. It is cheap enough for every step.
+    pub fn run(&mut self) -> Result<(), RecordError> {
+        if self.last.is_some_and(|last| last.elapsed() < INTERVAL) {
+            return Ok(());
+        }
+        self.last = Some(Instant::now());
+        require_at_most(MAX_SHARE)
+    }
+}
+
+/// Fails unless the server may use twice as much as now.
+pub fn require_room_for_copy() -> Result<(), RecordError> {
+    require_at_most(MAX_SHARE / 2)
+}
+
+fn require_at_most(percent: usize) -> Result<(), RecordError> {
+    let (resident, usable) = (resident_bytes().unwrap_or(0), usable_memory());
+    if resident > usable / 100 * percent { Err(RecordError::LowMemory { resident, usable }) } else { Ok(()) }
+}
