@@ -43,8 +43,8 @@ impl fmt::Display for UsageError {
                 None => write!(f, "Command not found {text}; type \"help\" for a list"),
             },
             UsageError::UnknownFlag(command, flag) => {
-                let flags = find(command).into_iter().flat_map(|command| command.flags).map(|flag| flag.text);
-                let meant = suggest::nearest(flag, flags).map(|meant| format!(" (did you mean {meant}?)"));
+                let flags = find(command).map_or(&[][..], |command| command.flags);
+                let meant = suggest::flag(flag, flags).map(|meant| format!(" (did you mean {meant}?)"));
                 write!(f, "{command}: unknown flag {flag}{}; usage: {}", meant.unwrap_or_default(), usage(command))
             }
             UsageError::Missing(command, "data") => write!(

@@ -1,6 +1,6 @@
 //! Guesses what a user meant by an unknown command.
 
-use super::table::COMMANDS;
+use super::table::{COMMANDS, Flag};
 
 /// Commands of other shells and of older versions of zkCli, with ours.
 const ELSEWHERE: [(&str, &str); 12] = [
@@ -24,8 +24,17 @@ pub fn command(word: &str) -> Option<&'static str> {
     known.map(|(_, ours)| *ours).or_else(|| nearest(word, COMMANDS.iter().flat_map(|command| command.texts).copied()))
 }
 
+/// The flag that is most like this word: one of a command's own, or an option of `zebu cli`.
+pub fn flag(word: &str, own: &[Flag]) -> Option<String> {
+    let cli = <super::Args as clap::Args>::augment_args(clap::Command::new("cli"));
+    let options: Vec<String> = cli.get_arguments().filter_map(|one| Some(format!("--{}", one.get_long()?))).collect();
+
+    let names = own.iter().map(|flag| flag.text).chain(options.iter().map(String::as_str));
+    nearest(word, names).filter(|name| *name != word).map(String::from)
+}
+
 /// The name that differs from `word` only in case, or by about one mistake in four letters.
-pub fn nearest(word: &str, names: impl Iterator<Item = &'static str>) -> Option<&'static str> {
+pub fn nearest<'a>(word: &str, names: impl Iterator<Item = &'a str>) -> Option<&'a str> {
     let word = word.to_lowercase();
     let most = (word.trim_start_matches('-').len() + 2) / 4;
 
@@ -38,6 +47,11 @@ pub fn nearest(word: &str, names: impl Iterator<Item = &'static str>) -> Option<
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_misspelt_option_is_found_after_the_command_too() {
+        assert_eq!(flag("--jsno", &[]).as_deref(), Some("--json"));
+    }
 
     #[test]
     fn every_command_is_found_in_another_case_and_with_two_letters_swapped() {
