@@ -288,6 +288,11 @@ class Commands(SharedEnsembleTest):
         self.assertEqual((code, out), (0, "[]\n"), err)
         self.assertIn("Not connected", err)
 
+    def test_no_command_runs_in_the_old_session_after_a_failed_connect(self):
+        for mistake in (f"{self.hosts}/staging/", "127.0.0.1:port", f"{self.hosts}, {self.hosts}", '"open'):
+            code, _, err = cli(self.leader, script=f"connect {mistake}\ndeleteall {self.top}\n")
+            self.assertEqual((code, "Not connected" in err), (1, True), mistake)
+
     def test_authentication(self):
         a = self.top + "/a"
         self.good(script=f"addauth digest me:secret\ncreate {a} x auth::cdrwa\n")

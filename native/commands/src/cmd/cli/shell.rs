@@ -131,6 +131,18 @@ impl Shell {
 
     /// Runs a line of input.
     pub async fn line(&mut self, line: &str) -> LineResult {
+        let result = self.split_and_run(line).await;
+
+        // The following commands are meant for another server or chroot.
+        let command = line.split_whitespace().next().and_then(table::find);
+        if matches!(result, LineResult::Failed) && command.is_some_and(|command| command.name == Name::Connect) {
+            self.close().await;
+            self.closed = true;
+        }
+        result
+    }
+
+    async fn split_and_run(&mut self, line: &str) -> LineResult {
         match words::split(line) {
             Ok(words) if words.is_empty() => LineResult::Nothing,
             Ok(words) => {
