@@ -63,6 +63,19 @@ class Scarcity(EnsembleTest):
         ensemble = self.begin([10, 10, 10], snapCount=500, **AUTOPURGE)
         self.fill_and_recover(Filler(ensemble.client(), 1000, 200))
 
+    def test_the_audit_log_leaves_room_for_the_data(self):
+        audit = {"audit.enable": "true", "audit.file": lambda server: server.folder / "version-2/audit.log"}
+        ensemble = self.begin([32], **audit, **AUTOPURGE)
+        client, folder = ensemble.client(), ensemble[1].folder / "version-2"
+        Filler(client, 100_000, 1).fill()
+        with open(folder / "audit.log", "ab") as older_lines:
+            older_lines.write(bytes(shutil.disk_usage(folder).free - (4 << 20) - 10_000))
+
+        for _ in range(1000):
+            self.assertRaises(BadArgumentsError, client.create, "/" + "n" * 1000, bytes(100_000))
+        ensemble[1].wait_for_log("are kept for the server's data")
+        self.assertGreater(shutil.disk_usage(folder).free, (4 << 20) - 500_000)
+
     def test_a_restart_does_not_end_a_shortage(self):
         ensemble = self.begin([32], **AUTOPURGE)
         first = Filler(ensemble.client(), 100_000, 1)

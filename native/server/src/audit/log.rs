@@ -1,8 +1,9 @@
 //! Writes the lines of the audit log. They don't pass through the log filter, so no log level can hide them.
 
 use crate::config_file::AuditTarget;
-use crate::platform::{self, file::FileId};
-use crate::support::files::FileError;
+use crate::platform;
+use crate::platform::file::{FileId, free_space, id_at, total_space};
+use crate::support::files::{self, FileError};
 use crate::support::printable::printable;
 use parking_lot::Mutex;
 use std::fs::File;
@@ -13,6 +14,9 @@ use std::sync::Arc;
 use tracing::{error, info};
 use zebu_protocol::auth;
 use zebu_protocol::wire::record::Id;
+
+/// On a disk with the server's data, the file leaves an eighth free, but at most this many bytes.
+const MAX_KEPT_FREE: u64 = 512 << 20;
 
 /// How an operation ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,20 +44,36 @@ struct LogFile {
     file: File,
     id: FileId,
     is_failing: bool,
+    /// The server's own directories, and the bytes that must stay free on their disks.
+    data_dirs: Vec<PathBuf>,
+    kept_free: u64,
 }
 
 impl LogFile {
-    fn open(path: &Path) -> io::Result<LogFile> {
+    fn open(path: &Path, data_dirs: Vec<PathBuf>) -> io::Result<LogFile> {
         let file = platform::file::with_mode(0o640).append(true).create(true).open(path)?;
-        Ok(LogFile { path: path.into(), id: platform::file::id(&file)?, file, is_failing: false })
+        let kept_free = total_space(files::folder_of(path)).map_or(0, |total| MAX_KEPT_FREE.min(total / 8));
+        Ok(LogFile { path: path.into(), id: platform::file::id(&file)?, file, is_failing: false, data_dirs, kept_free })
     }
 
     fn append(&mut self, line: &str) -> io::Result<()> {
         // Log rotation renames or removes the file.
-        if !platform::file::id_at(&self.path).is_ok_and(|now| now == self.id) {
-            *self = LogFile { is_failing: self.is_failing, ..LogFile::open(&self.path)? };
+        if !id_at(&self.path).is_ok_and(|now| now == self.id) {
+            *self = LogFile { is_failing: self.is_failing, ..LogFile::open(&self.path, self.data_dirs.clone())? };
         }
+
+        self.require_room()?;
         self.file.write_all(format!("{line}\n").as_bytes())
+    }
+
+    /// Refused writes get lines too, so clients that try again would fill the disk and stop the server.
+    fn require_room(&self) -> io::Result<()> {
+        let is_low = free_space(files::folder_of(&self.path)).is_ok_and(|free| free < self.kept_free);
+        if is_low && self.data_dirs.iter().any(|dir| id_at(dir).is_ok_and(|dir| dir.device == self.id.device)) {
+            let mib = self.kept_free >> 20;
+            return Err(io::Error::other(format!("the last {mib} MiB of its disk are kept for the server's data")));
+        }
+        Ok(())
     }
 }
 
@@ -117,10 +137,12 @@ impl ServerAudit {
     ///
     /// # Errors
     /// Its file can't be opened.
-    pub fn open(target: &AuditTarget) -> Result<ServerAudit, FileError> {
+    pub fn open(target: &AuditTarget, data_dirs: Vec<PathBuf>) -> Result<ServerAudit, FileError> {
         let file = match target {
             AuditTarget::StandardError => None,
-            AuditTarget::File(path) => Some(LogFile::open(path).map_err(FileError::new("can't open", path))?),
+            AuditTarget::File(path) => {
+                Some(LogFile::open(path, data_dirs).map_err(FileError::new("can't open", path))?)
+            }
         };
         let user = platform::user::name_or_id();
         Ok(ServerAudit { log: Arc::new(AuditLog { file: file.map(Mutex::new), user }), has_started: false })

@@ -72,7 +72,9 @@ impl Prepared {
     pub fn new(mut cfg: ZooCfg, findings: &[Finding], kerberos: Option<Acceptor>) -> Result<Prepared, ServeError> {
         memory_limit::lower_to(cfg.limits.server_memory);
         announce(&cfg, findings);
-        let mut audit = cfg.audit.as_ref().map(ServerAudit::open).transpose().map_err(ServeError::Audit)?;
+        let data_dirs = [&cfg.data_dir, &cfg.data_log_dir].map(|dir| dir.join("version-2"));
+        let audit = cfg.audit.as_ref().map(|target| ServerAudit::open(target, data_dirs.into()));
+        let mut audit = audit.transpose().map_err(ServeError::Audit)?;
         let descriptors = Descriptors::reserve();
 
         let metrics = Arc::new(Metrics::new());
