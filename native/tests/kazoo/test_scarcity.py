@@ -217,6 +217,24 @@ class Scarcity(EnsembleTest):
         for server in ensemble.servers.values():
             self.assertLess(peak_kib(server), limit_kib)
 
+    def test_a_huge_update_is_refused_if_its_copies_do_not_fit(self):
+        settings = {"memoryLimitInKb": 256 << 10, "jute.maxbuffer": 16 << 20, "forceSync": "no"}
+        ensemble = self.begin([None, None, None], **settings)
+        client, value = ensemble.client(ensemble.followers()[0]), os.urandom(15_000_000)
+        client.create("/huge", value)
+        filler = Filler(client, 100_000, 20)
+        filler.fill()
+
+        self.assertRaises(BadArgumentsError, client.set, "/huge", value)
+        self.assertTrue(ensemble.log_lines("refusing a write of 14 MiB"))
+
+        def is_taken():
+            with contextlib.suppress(BadArgumentsError):
+                return client.set("/huge", value)
+
+        filler.delete_most()
+        wait_for("it fits again", is_taken)
+
     def test_a_recording_gives_way_when_the_memory_fills(self):
         limit_kib, recording = 256 << 10, {"recording.dir": lambda server: server.folder / "recording"}
         ensemble = self.begin([None], memoryLimitInKb=limit_kib, forceSync="no", **recording)

@@ -5,6 +5,7 @@
 
 mod apache_leader;
 mod growth;
+mod huge_writes;
 mod in_flight;
 mod reports;
 mod unacknowledged;
@@ -16,6 +17,8 @@ use crate::space::{Findings, Restriction, Shortage, SnapshotAdvice};
 use crate::store::shared_tree::SharedTree;
 use crate::support::mailbox::{BATCH_BYTES, OwnerMessage, packet_weight};
 use apache_leader::ApacheLeader;
+use bytes::Bytes;
+use huge_writes::HugeWrites;
 use in_flight::InFlight;
 use reports::{Report, Reports};
 use std::num::NonZeroU64;
@@ -51,6 +54,7 @@ pub struct Admission {
     /// The growing writes that are not committed. Counted only while a follower has reported a capacity.
     growth: InFlight,
     apache_leader: ApacheLeader,
+    huge_writes: HugeWrites,
 }
 
 impl Admission {
@@ -72,6 +76,14 @@ impl Admission {
 
         let own = self.findings.shortage().map(|(restriction, _)| restriction);
         self.apache_leader.apply(batch, own, server, outputs);
+
+        let is_too_large =
+            |message: &&mut _| write_in(message).is_some_and(|(_, body)| !self.huge_writes.admits(body.len()));
+        for message in batch.iter_mut().filter(is_too_large) {
+            refuse(message);
+            context.space.count_refused(1);
+        }
+
         if let Some(Shortage { restriction, .. }) = self.in_force {
             for message in batch.iter_mut().filter(|message| is_forbidden(message, restriction, &context.tree)) {
                 refuse(message);
@@ -141,14 +153,19 @@ impl Admission {
 
 /// Whether a message is a write that `restriction` forbids.
 fn is_forbidden(message: &OwnerMessage<OwnerRequest>, restriction: Restriction, tree: &SharedTree) -> bool {
-    let write = match message {
+    let write = write_in(message);
+    write.is_some_and(|(op, body)| tree.read(|state| growth::forbids_request(restriction, &state.tree, op, body)))
+}
+
+/// The request of a client, of this server or of a learner.
+fn write_in(message: &OwnerMessage<OwnerRequest>) -> Option<(OpCode, &Bytes)> {
+    match message {
         OwnerMessage::Input(Input::Submit { request: Submission::Write { op, body, .. }, .. }) => Some((*op, body)),
         OwnerMessage::Input(Input::Packet { msg: PeerMsg::Request(request), .. }) => {
             OpCode::from_code(request.op).map(|op| (op, &request.body))
         }
         OwnerMessage::Input(_) | OwnerMessage::Request(_) => None,
-    };
-    write.is_some_and(|(op, body)| tree.read(|state| growth::forbids_request(restriction, &state.tree, op, body)))
+    }
 }
 
 /// Replaces a write by one that fails.
