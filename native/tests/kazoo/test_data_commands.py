@@ -128,7 +128,7 @@ class DataCommands(EnsembleTest):
 
     def test_removing_replaced_data_removes_nothing_else(self):
         replaced = [folder / "version-2/replaced-by.1" for folder in (self.data, self.logs)]
-        renamed = [self.data / f"version-2/replaced-by.{end}" for end in ("1.keep", "1.2027", "notes")]
+        renamed = [folder.with_suffix(end) for folder in replaced for end in (".1.keep", ".1.2027", ".notes")]
         for folder in replaced + renamed:
             folder.mkdir()
         (self.logs / "version-2/damaged.log.1").touch()
@@ -159,6 +159,13 @@ class DataCommands(EnsembleTest):
 
         self.assertEqual(zebu("purge", "--replaced", self.config).returncode, 0)
         self.assertEqual([folder.exists() for folder in halves], [True] * 4)
+
+    def test_a_copy_of_one_half_of_replaced_data_keeps_the_other_half(self):
+        logs = self.logs / "version-2/replaced-by.1"
+        for folder in (logs, self.data / "version-2/replaced-by.1", self.data / "version-2/replaced-by.1.keep"):
+            folder.mkdir()
+
+        self.assertEqual((zebu("purge", "--replaced", self.config).returncode, logs.exists()), (0, True))
 
     def test_a_backup_does_not_pass_for_a_snapshot(self):
         before = self.files()

@@ -210,11 +210,12 @@ pub fn folders(dir: &Path) -> Result<Vec<PathBuf>, FileError> {
     Ok(found)
 }
 
-/// Whether an operator has added something to the name of the other half of `folder`, which is in `other_dir`.
+/// Whether an operator keeps the other half of `folder`, or a copy of it, under a longer name in `other_dir`, and needs
+/// this half for it.
 pub fn has_renamed_half(folder: &Path, other_dir: &Path) -> Result<bool, FileError> {
     let own = folder.file_name().unwrap_or_default().to_string_lossy();
     let is_renamed = |name: &str| name.starts_with(&*own) && !is_own_name(name);
-    Ok(!other_dir.join(&*own).exists() && files::listing(other_dir)?.iter().any(|(name, _)| is_renamed(name)))
+    Ok(files::listing(other_dir)?.iter().any(|(name, _)| is_renamed(name) && !folder.with_file_name(name).exists()))
 }
 
 /// The bytes that removing these folders frees in `dir`. A file with several names counts once.
