@@ -53,6 +53,9 @@ pub(super) fn cut(out: &mut dyn Write, path: &Path, after: Zxid, yes: bool, json
         line(out, if json { facts(path, after, &plan, None, false).to_string() } else { said })?;
         return Ok(CheckStatus::Ok);
     }
+    if copy.exists() {
+        return Err(format!("{} is the copy of an earlier cut; move it to another directory first", copy.display()));
+    }
     if yes {
         keep_copy(path, &copy).map_err(text)?;
         // Before the truncation, so that a server in an ensemble never takes the rest for its whole history.
