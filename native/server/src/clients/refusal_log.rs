@@ -109,7 +109,7 @@ impl Reason {
             Reason::Silent => (Info, "Look for pauses of the client or of its network, or raise its session timeout"),
             Reason::SlowReader => (Warn, "Look for pauses of the client, or let it ask for less at once"),
             Reason::TooMuchMemory => (Warn, "Let it ask for less at once, or raise clientMemoryLimitInKb"),
-            Reason::TooManyWatches => (Warn, "Give the server more memory, or let the client use a recursive watch"),
+            Reason::TooManyWatches => (Warn, "Give the server more memory, or let the client set fewer watches"),
             Reason::TooManyLargeRequests => (Warn, "Send fewer large requests at once, or raise largeRequestMaxBytes"),
             Reason::RequestTooLarge => (
                 Warn,
