@@ -1,6 +1,7 @@
 """An ensemble that is short of disk or memory refuses growth, stays up, and recovers by itself."""
 
 import contextlib
+import http.client
 import json
 import os
 import pathlib
@@ -8,9 +9,10 @@ import random
 import shutil
 import signal
 import struct
+import time
 from concurrent.futures import ThreadPoolExecutor
 
-from backups import post
+from backups import admin_port, post
 from command_line import zebu
 from ensemble import PATIENCE, Ensemble, EnsembleTest, synced, wait_for
 from kazoo.exceptions import BadArgumentsError, NodeExistsError
@@ -234,6 +236,22 @@ class Scarcity(EnsembleTest):
 
         filler.delete_most()
         wait_for("it fits again", is_taken)
+
+    def test_a_slow_download_of_large_values_takes_little_memory(self):
+        server = self.begin([None], forceSync="no", **OPERATED, **{"jute.maxbuffer": 8 << 20})[1]
+        client = self.ensemble.client()
+        for number in range(30):
+            client.create(f"/{number}", os.urandom(4_000_000))
+        before = peak_kib(server)
+
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", admin_port(server))) as connection:
+            connection.request("GET", "/commands/snapshot", headers={"Authorization": "ip"})
+            response, size = connection.getresponse(), 0
+            while piece := response.read(1 << 20):
+                size += len(piece)
+                time.sleep(0.02)
+        self.assertGreater(size, 120_000_000)
+        self.assertLess(peak_kib(server) - before, 30 << 10)
 
     def test_a_recording_gives_way_when_the_memory_fills(self):
         limit_kib, recording = 256 << 10, {"recording.dir": lambda server: server.folder / "recording"}

@@ -14,6 +14,9 @@ use zebu_protocol::tree::{SnapshotStream, SnapshotStreamError};
 /// How many bytes are encoded at a time. Writes wait meanwhile.
 const PIECE: usize = 64 << 10;
 
+/// A piece with a large value is passed on in parts of this size, since queues count pieces and not bytes.
+const MAX_PIECE: usize = 2 * PIECE;
+
 /// Old versions of znodes may always take this much memory.
 const SMALLEST_LIMIT: usize = 16 << 20;
 
@@ -25,6 +28,8 @@ static RUNNING: AtomicU32 = AtomicU32::new(0);
 pub struct LiveSnapshot {
     tree: SharedTree,
     stream: SnapshotStream,
+    /// What is encoded, and not passed on yet.
+    rest: Bytes,
 }
 
 impl LiveSnapshot {
@@ -34,7 +39,7 @@ impl LiveSnapshot {
         let left = usable_memory().saturating_sub(resident_bytes().unwrap_or(0));
         let share = left.unbounded_shr(1 + RUNNING.fetch_add(1, Relaxed));
         let stream = tree.change(|tree| SnapshotStream::begin(tree, SMALLEST_LIMIT.max(share)));
-        LiveSnapshot { tree: tree.clone(), stream }
+        LiveSnapshot { tree: tree.clone(), stream, rest: Bytes::new() }
     }
 
     #[cfg(test)]
@@ -62,9 +67,14 @@ impl LiveSnapshot {
 
     /// The next piece of the body; `None` after the last one.
     pub fn next_piece(&mut self) -> Result<Option<Bytes>, SnapshotStreamError> {
-        let piece = self.tree.read(|state| self.stream.next_piece(&state.tree, PIECE))?;
-        self.tree.change(|tree| self.stream.release(tree));
-        Ok(piece)
+        if self.rest.is_empty() {
+            let piece = self.tree.read(|state| self.stream.next_piece(&state.tree, PIECE))?;
+            self.tree.change(|tree| self.stream.release(tree));
+
+            let Some(piece) = piece else { return Ok(None) };
+            self.rest = piece;
+        }
+        Ok(Some(self.rest.split_to(self.rest.len().min(MAX_PIECE))))
     }
 
     /// Passes the whole file to `write`, piece by piece. See [`SnapshotFrame::end`] for `last_zxid`.

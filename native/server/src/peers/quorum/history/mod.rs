@@ -115,11 +115,12 @@ impl Out<'_> {
     }
 
     fn flush(&mut self) -> Result<(), Stop> {
-        if self.buf.is_empty() {
-            return Ok(());
+        // The queue counts pieces, so a large transaction has to be several.
+        let mut rest = std::mem::take(&mut self.buf).freeze();
+        while !rest.is_empty() {
+            self.pieces.blocking_send(rest.split_to(rest.len().min(2 * PIECE))).map_err(|_| Stop::Gone)?;
         }
-        let piece = std::mem::take(&mut self.buf).freeze();
-        self.pieces.blocking_send(piece).map_err(|_| Stop::Gone)
+        Ok(())
     }
 }
 
