@@ -396,6 +396,21 @@ class Scarcity(EnsembleTest):
 
         client.set_acls("/fill", OPEN_ACL_UNSAFE)
 
+    def test_a_server_that_is_full_of_acls_loads_its_snapshot(self):
+        limit_kib = 256 << 10
+        ensemble = self.begin([None], memoryLimitInKb=limit_kib, forceSync="no", **OPERATED)
+        client = ensemble.client()
+        with contextlib.suppress(BadArgumentsError):
+            for number in range(100_000):
+                acl = [make_acl("digest", f"{number}-{user}:{'h' * 28}", read=True) for user in range(300)]
+                client.create(f"/{number}", acl=acl)
+        ask_http(admin_port(ensemble[1]), "/commands/snapshot?streaming=false", "GET", {"Authorization": "ip"})
+        self.assertEqual(len(list(ensemble[1].folder.glob("version-2/snapshot.*"))), 2)
+
+        ensemble[1].stop()
+        self.assertEqual(len(ensemble.start().client().get_children("/")), number + 1)
+        self.assertLess(peak_kib(ensemble[1]), limit_kib * 0.92)
+
     def test_a_follower_replaces_a_tree_that_fills_its_memory(self):
         limit_kib = 256 << 10
         ensemble = self.begin([None, None, None], memoryLimitInKb=limit_kib, forceSync="no")

@@ -121,12 +121,11 @@ impl AclTable {
         }
         let key = self.next;
         self.next += 1;
-        self.insert(key, list, 1);
+        self.insert(key, list.into(), 1);
         key
     }
 
-    fn insert(&mut self, key: i64, list: &[Acl], uses: u64) {
-        let list: Arc<[Acl]> = list.into();
+    fn insert(&mut self, key: i64, list: Arc<[Acl]>, uses: u64) {
         self.keys.insert(list.clone(), key);
         Arc::make_mut(&mut self.lists).insert(key, list.clone());
         self.entries.insert(key, Entry { list, uses });
@@ -159,7 +158,7 @@ impl AclTable {
     }
 
     /// Adds an ACL of a snapshot with its key. No node uses it yet.
-    pub(crate) fn load(&mut self, key: i64, list: &[Acl]) {
+    pub(crate) fn load(&mut self, key: i64, list: Arc<[Acl]>) {
         if key == OPEN {
             return;
         }

@@ -5,6 +5,7 @@ use super::{Node, SnapshotError, Tree, digest, len_of, path};
 use crate::id::Zxid;
 use crate::wire::record::{Acl, SessionEntry};
 use crate::wire::snapshot_body::SnapshotNode;
+use alloc::vec::Vec;
 
 /// Takes the parts of a snapshot in order: [`TreeLoader::add`] or [`TreeLoader::leave_out`] for each znode, then
 /// [`TreeLoader::finish`].
@@ -19,10 +20,15 @@ pub struct TreeLoader {
 impl TreeLoader {
     /// Starts with the sessions and ACLs of a snapshot.
     pub fn new<L: AsRef<[Acl]>>(sessions: &[SessionEntry], acls: &[(i64, L)]) -> TreeLoader {
+        TreeLoader::taking(sessions, acls.iter().map(|(key, list)| (*key, list.as_ref().to_vec())))
+    }
+
+    /// Like [`TreeLoader::new`], but the ACLs are not copied.
+    pub fn taking(sessions: &[SessionEntry], acls: impl IntoIterator<Item = (i64, Vec<Acl>)>) -> TreeLoader {
         let mut tree = Tree::empty();
         tree.sessions = sessions.iter().map(|entry| (entry.id, entry.timeout_ms)).collect();
         for (key, list) in acls {
-            tree.acls.load(*key, list.as_ref());
+            tree.acls.load(key, list.into());
         }
         TreeLoader { tree }
     }

@@ -188,7 +188,8 @@ impl BodyReader {
     /// If the bytes are not the body of a snapshot.
     pub fn new(body: Bytes) -> Result<BodyReader, DecodeError> {
         let mut r = Reader::new(body);
-        let (sessions, acls) = read_lists(&mut r)?;
+        let sessions = read_sessions(&mut r)?;
+        let acls = r.vector(12, "acls", read_acl)?;
         Ok(BodyReader { sessions, acls, r, ended: false })
     }
 
@@ -220,15 +221,36 @@ impl BodyReader {
     }
 }
 
-/// The sessions and the ACLs by key, which are at the start of a body.
-pub(crate) type Lists = (Vec<SessionEntry>, Vec<(i64, Vec<Acl>)>);
-
-pub(crate) fn read_lists(r: &mut Reader) -> Result<Lists, DecodeError> {
-    let sessions = r.vector(SESSION_SIZE, "sessions", |r| {
+pub(crate) fn read_sessions(r: &mut Reader) -> Result<Vec<SessionEntry>, DecodeError> {
+    r.vector(SESSION_SIZE, "sessions", |r| {
         Ok(SessionEntry { id: r.session("session")?, timeout_ms: r.int("session's timeout")? })
-    })?;
-    let acls = r.vector(12, "acls", |r| Ok((r.long("acl key")?, Acl::decode_list(r)?)))?;
-    Ok((sessions, acls))
+    })
+}
+
+pub(crate) fn read_acl(r: &mut Reader) -> Result<(i64, Vec<Acl>), DecodeError> {
+    Ok((r.long("acl key")?, Acl::decode_list(r)?))
+}
+
+/// The size of what precedes the first ACL of a body, and the number of ACLs. `None` if it has not arrived completely.
+pub(crate) fn before_acls(buf: &[u8]) -> Result<Option<(usize, u32)>, DecodeError> {
+    let Some(sessions) = count(buf, 0, "sessions")? else { return Ok(None) };
+    let at = widen(sessions).saturating_mul(SESSION_SIZE).saturating_add(4);
+    Ok(count(buf.get(at..).unwrap_or_default(), at, "acls")?.map(|acls| (at + 4, acls)))
+}
+
+/// The size of the ACL at the start of `buf`, with its key. `None` if it has not arrived completely.
+pub(crate) fn next_acl(buf: &[u8]) -> Result<Option<usize>, DecodeError> {
+    let from = |at: usize| buf.get(at..).unwrap_or_default();
+    let Some(entries) = nullable_count(from(8), 8, "acl")? else { return Ok(None) };
+
+    let mut at = 12;
+    for _ in 0..entries {
+        let Some(scheme) = length(from(at + 4), at + 4, "scheme")? else { return Ok(None) };
+        at += 8 + scheme;
+        let Some(id) = length(from(at), at, "id")? else { return Ok(None) };
+        at += 4 + id;
+    }
+    Ok((buf.len() >= at).then_some(at))
 }
 
 fn read_node(path: String, r: &mut Reader) -> Result<SnapshotNode, DecodeError> {
@@ -311,30 +333,10 @@ impl BodyScanner {
     /// # Errors
     /// If it is not the body of a snapshot, or is too large.
     pub fn scan(&mut self, buf: &[u8]) -> Result<Option<usize>, DecodeError> {
-        self.scan_to(buf, false)
-    }
-
-    /// Takes the part of the body that is scanned out of `buf`. It still counts towards the limit.
-    pub(crate) fn take_scanned(&mut self, buf: &mut BytesMut) -> Bytes {
-        let count = self.at.min(buf.len());
-        self.at -= count;
-        self.most = self.most.saturating_sub(count);
-        buf.split_to(count).freeze()
-    }
-
-    /// Like [`BodyScanner::scan`], but only up to the first znode. Returns the length of the lists before it.
-    pub(crate) fn scan_lists(&mut self, buf: &[u8]) -> Result<Option<usize>, DecodeError> {
-        self.scan_to(buf, true)
-    }
-
-    fn scan_to(&mut self, buf: &[u8], only_lists: bool) -> Result<Option<usize>, DecodeError> {
         loop {
             let at = self.at;
             // Fields are skipped by their lengths, so the position may be after the end of the data that has arrived.
             let Some(rest) = buf.get(at..) else { return self.within_limit(at) };
-            if only_lists && matches!(self.step, BodyElement::Path) {
-                return Ok(Some(at));
-            }
             let next = match self.step {
                 BodyElement::Sessions => count(rest, at, "sessions")?
                     .map(|n| (widen(n).saturating_mul(SESSION_SIZE) + 4, BodyElement::Lists)),
@@ -372,6 +374,14 @@ impl BodyScanner {
                 None => return self.within_limit(at + rest.len()),
             }
         }
+    }
+
+    /// Takes the part of the body that is scanned out of `buf`. It still counts towards the limit.
+    pub(crate) fn take_scanned(&mut self, buf: &mut BytesMut) -> Bytes {
+        let count = self.at.min(buf.len());
+        self.at -= count;
+        self.most = self.most.saturating_sub(count);
+        buf.split_to(count).freeze()
     }
 
     fn within_limit(&self, size: usize) -> Result<Option<usize>, DecodeError> {

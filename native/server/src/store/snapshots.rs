@@ -151,11 +151,15 @@ impl SnapshotFile {
         Ok(SnapshotFile { file, path: path.into(), compression })
     }
 
-    /// Its parts, from the first one.
+    /// Its parts, from the first one. Of the ACLs they have only the keys, since a running server reads its files too.
     ///
     /// # Errors
     /// The file can't be read.
     pub fn parts(&self) -> Result<Parts<'_>, FileError> {
+        self.parts_of(SnapshotReader::new().with_only_acl_keys())
+    }
+
+    fn parts_of(&self, reader: SnapshotReader) -> Result<Parts<'_>, FileError> {
         let mut file = &self.file;
         file.rewind().map_err(FileError::new("can't read", &self.path))?;
         let file = BufReader::with_capacity(AT_ONCE, file);
@@ -163,7 +167,7 @@ impl SnapshotFile {
             Compression::None => Box::new(file),
             Compression::Gzip | Compression::Snappy => Box::new(decompress(file, self.compression).take(MAX_UNPACKED)),
         };
-        Ok(Parts { input, reader: SnapshotReader::new(), piece: vec![0; AT_ONCE], path: &self.path })
+        Ok(Parts { input, reader, piece: vec![0; AT_ONCE], path: &self.path })
     }
 
     /// The tree in the snapshot, and what follows it in the file. `zxid` comes from the file's name, if known.
@@ -171,11 +175,11 @@ impl SnapshotFile {
     /// # Errors
     /// The snapshot is invalid or can't be read.
     pub fn tree(&self, zxid: Option<Zxid>) -> Result<(Tree, SnapshotEnd), Unusable> {
-        let mut parts = self.parts()?;
+        let mut parts = self.parts_of(SnapshotReader::new())?;
         let SnapshotPart::Lists { sessions, acls } = parts.next_part()? else {
             return Err(SnapshotError::NoRoot.into());
         };
-        let (mut loader, mut added, mut end) = (TreeLoader::new(&sessions, &acls), Ok(()), None);
+        let (mut loader, mut added, mut end) = (TreeLoader::taking(&sessions, acls), Ok(()), None);
         let next_group = || {
             let (mut group, mut bytes) = (Vec::with_capacity(PRELOAD_COUNT), 0);
             while end.is_none() && group.len() < PRELOAD_COUNT && bytes < AT_ONCE {

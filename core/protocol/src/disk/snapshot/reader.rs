@@ -4,7 +4,9 @@ use super::{HEADER_SIZE, SnapshotEnd, TAIL, check_header, looks_whole, read_end}
 use crate::disk::adler::Adler32;
 use crate::wire::jute::{DecodeError, Fault, Reader};
 use crate::wire::record::{Acl, SessionEntry};
-use crate::wire::snapshot_body::{BodyScanner, NextNode, SnapshotNode, decode_node, next_node, read_lists};
+use crate::wire::snapshot_body::{
+    NextNode, SnapshotNode, before_acls, decode_node, next_acl, next_node, read_acl, read_sessions,
+};
 use alloc::vec::Vec;
 use bytes::{Bytes, BytesMut};
 
@@ -26,12 +28,20 @@ pub struct SnapshotReader {
     /// Whether all bytes were added.
     is_all: bool,
     step: ReaderPhase,
+    /// Whether ACLs are returned without their entries.
+    has_only_acl_keys: bool,
 }
 
 #[derive(Clone, Debug)]
 enum ReaderPhase {
     Header,
-    Lists(BodyScanner),
+    Sessions,
+    /// They are decoded one by one, so that their bytes are not in memory too.
+    Acls {
+        sessions: Vec<SessionEntry>,
+        acls: Vec<(i64, Vec<Acl>)>,
+        left: u32,
+    },
     Nodes,
     End,
     Done,
@@ -62,7 +72,20 @@ impl Default for SnapshotReader {
 impl SnapshotReader {
     /// Starts at the beginning of a file.
     pub fn new() -> SnapshotReader {
-        SnapshotReader { buf: BytesMut::new(), at: 0, sum: Adler32::new(), is_all: false, step: ReaderPhase::Header }
+        SnapshotReader {
+            buf: BytesMut::new(),
+            at: 0,
+            sum: Adler32::new(),
+            is_all: false,
+            step: ReaderPhase::Header,
+            has_only_acl_keys: false,
+        }
+    }
+
+    /// Checks the ACLs, but returns each key with an empty list. That takes far less memory.
+    #[must_use]
+    pub fn with_only_acl_keys(self) -> SnapshotReader {
+        SnapshotReader { has_only_acl_keys: true, ..self }
     }
 
     /// Adds the next bytes of the file.
@@ -98,14 +121,17 @@ impl SnapshotReader {
                 return Ok(None);
             }
             check_header(&mut Reader::new(self.take(HEADER_SIZE)))?;
-            self.step = ReaderPhase::Lists(BodyScanner::new(usize::MAX));
+            self.step = ReaderPhase::Sessions;
         }
+
         let at = self.at;
-        if let ReaderPhase::Lists(scanner) = &mut self.step {
-            let Some(length) = scanner.scan_lists(&self.buf).map_err(in_file(at))? else { return Ok(None) };
-            let (sessions, acls) = read_lists(&mut Reader::new(self.take(length))).map_err(in_file(at))?;
-            self.step = ReaderPhase::Nodes;
-            return Ok(Some(SnapshotPart::Lists { sessions, acls }));
+        if let ReaderPhase::Sessions = self.step {
+            let Some((size, left)) = before_acls(&self.buf).map_err(in_file(at))? else { return Ok(None) };
+            let sessions = read_sessions(&mut Reader::new(self.take(size))).map_err(in_file(at))?;
+            self.step = ReaderPhase::Acls { sessions, acls: Vec::new(), left };
+        }
+        if let ReaderPhase::Acls { .. } = self.step {
+            return self.read_acls();
         }
         if let ReaderPhase::Nodes = self.step {
             match next_node(&self.buf).map_err(in_file(at))? {
@@ -133,6 +159,24 @@ impl SnapshotReader {
             return Ok(Some(SnapshotPart::End(end)));
         }
         Ok(None)
+    }
+
+    fn read_acls(&mut self) -> Result<Option<SnapshotPart>, DecodeError> {
+        while let ReaderPhase::Acls { left: 1.., .. } = self.step {
+            let at = self.at;
+            let Some(size) = next_acl(&self.buf).map_err(in_file(at))? else { return Ok(None) };
+            let (key, list) = read_acl(&mut Reader::new(self.take(size))).map_err(in_file(at))?;
+
+            if let ReaderPhase::Acls { acls, left, .. } = &mut self.step {
+                acls.push((key, if self.has_only_acl_keys { Vec::new() } else { list }));
+                *left -= 1;
+            }
+        }
+
+        let ReaderPhase::Acls { sessions, acls, .. } = core::mem::replace(&mut self.step, ReaderPhase::Nodes) else {
+            return Ok(None);
+        };
+        Ok(Some(SnapshotPart::Lists { sessions, acls }))
     }
 
     fn take(&mut self, length: usize) -> Bytes {
