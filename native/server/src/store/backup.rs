@@ -4,6 +4,7 @@ use super::compression::decompress;
 use super::inspect::kind_of_snapshot;
 use super::snapshots::{SnapshotFile, Unusable};
 use crate::support::files::{FileError, ReadAhead};
+use crate::support::memory_limit::memory_of_snapshot;
 use bytes::Bytes;
 use std::collections::HashSet;
 use std::fmt;
@@ -20,6 +21,13 @@ const SKIPPED_EPOCHS: i64 = 1000;
 
 /// The most epochs that are skipped for the age of a backup: about eight years. Servers refuse steps of 2^23 or more.
 const MAX_AGE_EPOCHS: i64 = 1 << 22;
+
+/// The bytes of a znode in a snapshot, besides its path and its data.
+const ZNODE_BYTES: u64 = 76;
+
+/// An ACL in memory needs its size in a snapshot, up to so many times that again, and the bytes of its place in the table.
+const ACL_COPIES: u64 = 2;
+const ACL_OVERHEAD: u64 = 128;
 
 /// The size of the file without compression, or `None` if that is more than `most` bytes. Nothing is kept in memory.
 ///
@@ -54,6 +62,9 @@ pub struct Backup {
     file: SnapshotFile,
     /// The latest `mtime` of its znodes; 0 if none was ever written.
     modified_ms: i64,
+    /// The size of its znodes without compression, and the number of its ACLs.
+    znode_bytes: u64,
+    acls: u64,
     /// The highest zxid in it.
     pub zxid: Zxid,
     /// The digest of its znodes.
@@ -75,7 +86,7 @@ impl Backup {
         let (_, compression) = kind_of_snapshot(path)?;
         let file = SnapshotFile::open(path, compression, ReadAhead::Off)?;
         let (mut zxid, mut sum, mut znodes, mut sessions) = (Zxid::ZERO, 0_i64, 0, 0);
-        let mut modified_ms = 0_i64;
+        let (mut modified_ms, mut znode_bytes) = (0_i64, 0);
         let mut acl_keys = HashSet::from([acl::OPEN]);
         let mut parts = file.parts()?;
         let end = loop {
@@ -99,6 +110,7 @@ impl Backup {
                     zxid = zxid.max(node.stat.mzxid).max(node.stat.pzxid);
                     modified_ms = modified_ms.max(node.stat.mtime);
                     znodes += 1;
+                    znode_bytes += ZNODE_BYTES + (node.path.len() + node.data.as_ref().map_or(0, Bytes::len)) as u64;
                 }
                 SnapshotPart::End(end) => break end,
             }
@@ -118,7 +130,14 @@ impl Backup {
             Some(_) => Consistency::Fuzzy,
             None => Consistency::Unknown,
         };
-        Ok(Backup { file, modified_ms, zxid, digest: sum, znodes, sessions, consistency })
+        let acls = acl_keys.len() as u64;
+        Ok(Backup { file, modified_ms, znode_bytes, acls, zxid, digest: sum, znodes, sessions, consistency })
+    }
+
+    /// About the memory that its tree needs. `size` is that of the file without compression.
+    pub fn memory(&self, size: u64) -> u64 {
+        let acl_bytes = size.saturating_sub(self.znode_bytes);
+        memory_of_snapshot(size, self.znodes) + acl_bytes * ACL_COPIES + self.acls * ACL_OVERHEAD
     }
 
     /// The epoch after which a restored ensemble continues.

@@ -14,7 +14,7 @@ use crate::store::backup::{Backup, unpacked_size};
 use crate::store::request::{RestoreRefusal, StagedBackup, StoreRequest, is_empty, restored_zxid};
 use crate::store::snapshots::{self, Unusable};
 use crate::support::files::{self, FileError};
-use crate::support::memory_limit::{memory_of_snapshot, usable_memory};
+use crate::support::memory_limit::usable_memory;
 use axum::body::Body;
 use axum::http::{Response, StatusCode};
 use futures_core::Stream as _;
@@ -236,7 +236,7 @@ impl Restores {
         if backup.zxid.epoch().0 - serving.epoch.0 > MAX_EPOCH_STEP {
             return Err(RestoreError::FarAhead(backup.zxid.epoch()));
         }
-        require_memory(memory_of_snapshot(size, backup.znodes))?;
+        require_memory(backup.memory(size))?;
 
         info!("AdminServer: replacing all data with a backup: {backup}");
         let zxid = restored_zxid(serving.epoch);
