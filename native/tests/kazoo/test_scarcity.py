@@ -197,6 +197,29 @@ class Scarcity(EnsembleTest):
         self.assertGreater(client.exists("/0").version, 20, "what fits is taken")
         self.assertEqual(synced(ensemble.client(ensemble[1])).exists("/0"), client.exists("/0"))
 
+    def test_writes_during_its_sync_do_not_fill_the_disk_of_a_follower(self):
+        ensemble = self.begin([64, None, None], snapshotSizeFactor=100, **AUTOPURGE)
+        small, client = ensemble[1], ensemble.client(ensemble[2])
+        client.create("/value")
+        small.stop()
+
+        def update():
+            with contextlib.suppress(BadArgumentsError):
+                client.set("/value", bytes(100_000))
+
+        for _ in range(140):
+            update()
+        free = shutil.disk_usage(small.folder / "version-2").free
+        (small.folder / "version-2/other").write_bytes(bytes(free - (20 << 20)))
+
+        known = len(small.log.read_text())
+        small.start()
+        small.wait_for_log("being synchronised", known)
+        while small.alive() and not small.mode():
+            for _ in range(10):
+                update()
+        self.assertTrue(small.alive())
+
     def test_a_fast_writer_does_not_leave_a_small_follower_behind(self):
         ensemble = self.begin([100, None, None], forceSync="no", **AUTOPURGE)
         client, value = ensemble.client(ensemble[2]), os.urandom(500_000)

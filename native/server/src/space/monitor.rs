@@ -196,7 +196,7 @@ impl Worker {
         let headroom = on_disk.min(memory.headroom);
         let parts = if self.findings.advice == SnapshotAdvice::Now { PACED_HEADROOM_PARTS } else { HEADROOM_PARTS };
         let allowance = MIN_ALLOWANCE.max(headroom / parts);
-        self.limit_leader(&disks, allowance);
+        self.limit_leader(&disks, allowance, is_serving);
         let rate = self.disk_pace(&disks, on_disk).into_iter().chain(memory_pace(resident, limit)).min();
         self.findings.pace = rate.and_then(|rate| NonZeroU64::new(rate.max(1).next_multiple_of(PACE_STEP)));
         self.purge_if_due(&disks);
@@ -321,12 +321,15 @@ impl Worker {
 
     /// A follower slows down in two ways: it takes a second to fill its log's room, and it waits after each allowance
     /// during early snapshots. It asks for about half of that speed, so that it doesn't fall behind.
-    fn limit_leader(&mut self, disks: &[Measured], allowance: u64) {
+    fn limit_leader(&mut self, disks: &[Measured], allowance: u64, is_serving: bool) {
         let room = disks.iter().map(|one| one.disk.log_room()).min().unwrap_or(u64::MAX);
         self.watched.backlog.set_log_room(room);
 
+        // Before a server serves, it makes no snapshots, and so can't free its log.
+        let is_limited = !is_serving && disks.iter().any(|one| one.disk.has_logs && !one.disk.is_ample());
+        let log_limit = disks.iter().filter_map(|one| one.outlook.log_limit).chain(is_limited.then_some(room)).min();
+
         // In steps, so that it is not reported after each write.
-        let log_limit = disks.iter().filter_map(|one| one.outlook.log_limit).min();
         self.findings.log_limit = log_limit.and_then(|bytes| NonZeroU64::new((bytes + 1).next_multiple_of(OVERSHOOT)));
 
         let mut rate = room / 2;

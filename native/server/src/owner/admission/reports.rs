@@ -19,6 +19,7 @@ use std::num::NonZeroU64;
 use zebu_live::checkup::Resource;
 use zebu_protocol::id::{ConnId, ServerId, Zxid};
 use zebu_protocol::input::Input;
+use zebu_protocol::protocol_event::PhaseName;
 use zebu_protocol::wire::peer::PeerMsg;
 use zebu_protocol::zab::{Peer, Role};
 
@@ -180,10 +181,11 @@ fn connections(peer: &Peer) -> BTreeMap<ConnId, ServerId> {
 
 /// Whether `server` understands the packet, and has finished its handshake with this one.
 fn is_ready(peer: &Peer, server: ServerId) -> bool {
-    let is_synced = match peer.role() {
+    let has_finished = match peer.role() {
         Role::Leading(leader) => leader.synced_learners().any(|learner| learner == server),
-        Role::Learning(learner) => learner.established().is_some(),
+        // A learner makes no snapshot during its sync, so the leader has to know early how much it can take.
+        Role::Learning(_) => matches!(peer.phase(), PhaseName::Synchronization | PhaseName::Broadcast),
         Role::Looking(_) => false,
     };
-    is_synced && peer.is_known_as_zebu(server)
+    has_finished && peer.is_known_as_zebu(server)
 }
