@@ -78,6 +78,20 @@ class Scarcity(EnsembleTest):
         ensemble[1].wait_for_log("are kept for the server's data")
         self.assertGreater(shutil.disk_usage(folder).free, (4 << 20) - 500_000)
 
+    def test_updates_do_not_take_the_room_that_a_slow_cleanup_makes(self):
+        client = self.begin([128], **AUTOPURGE).client()
+        client.create("/value", bytes(100_000))
+        filler = Filler(client, 100_000, 5)
+        filler.fill()
+
+        while len(filler.created) > 140:
+            client.delete(filler.created.pop())
+            for _ in range(3):
+                with contextlib.suppress(BadArgumentsError):
+                    client.set("/value", bytes(100_000))
+            time.sleep(0.01)
+        filler.await_room()
+
     def test_a_restart_does_not_end_a_shortage(self):
         ensemble = self.begin([32], **AUTOPURGE)
         first = Filler(ensemble.client(), 100_000, 1)

@@ -6,6 +6,7 @@
 //! Clients can fill a small disk between two measurements at fixed times. So the findings include how many bytes of writes
 //! they hold for. When the owner thread has taken that many, it waits for new ones.
 
+mod cleanup;
 mod disk;
 mod memory;
 mod monitor;

@@ -1,5 +1,6 @@
 //! The thread that measures the disks and the memory, and begins purges.
 
+use super::cleanup::Cleanup;
 use super::memory::{GapWatch, MemoryWatch, SPARE_CONNECTIONS, SPARE_WATCHES, memory_pace, room_for, room_for_clients};
 use super::purges::Purges;
 use super::snapshot_sizes::SnapshotSizes;
@@ -98,6 +99,7 @@ impl Monitor {
             sizes: SnapshotSizes::new(cfg.compression),
             memory: MemoryWatch::default(),
             gaps: GapWatch::default(),
+            cleanup: Cleanup::default(),
             first_served: None,
             warnings: Warnings::default(),
             findings: Findings::default(),
@@ -138,6 +140,7 @@ struct Worker {
     sizes: SnapshotSizes,
     memory: MemoryWatch,
     gaps: GapWatch,
+    cleanup: Cleanup,
     first_served: Option<Instant>,
     warnings: Warnings,
     findings: Findings,
@@ -182,7 +185,7 @@ impl Worker {
         let (resident, limit) = (resident_bytes().unwrap_or(0) as u64, usable_memory() as u64);
         let memory = self.memory.outlook(resident, limit, is_serving.then_some(data));
 
-        self.findings.disk = self.disk_restriction(&disks);
+        self.findings.disk = self.disk_restriction(&disks, plain_size);
         self.findings.memory = memory.restriction();
         self.findings.is_memory_high = is_high(resident);
         allocator::return_at_once(self.findings.is_memory_high);
@@ -270,12 +273,16 @@ impl Worker {
         Ok(disks)
     }
 
-    fn disk_restriction(&self, disks: &[Measured]) -> Option<Restriction> {
+    fn disk_restriction(&mut self, disks: &[Measured], plain_size: u64) -> Option<Restriction> {
         // Writes that go on too soon could take the room of the snapshots that end the shortage.
         let is_snapshot_due = disks.iter().any(|one| one.outlook.advice == SnapshotAdvice::Now);
         let held = if is_snapshot_due && self.volumes.purges { self.findings.disk } else { None };
 
-        disks.iter().filter_map(|one| one.outlook.restriction).max().max(held)
+        let found = disks.iter().filter_map(|one| one.outlook.restriction).max();
+        let is_cleanup = self.cleanup.goes_on(found.is_some(), plain_size, Instant::now());
+        let keeps_room = is_cleanup && disks.iter().any(|one| one.disk.is_log_stuck());
+
+        found.max(held).max(keeps_room.then_some(Restriction::LargeUpdates))
     }
 
     fn disk_pace(&self, disks: &[Measured], headroom: u64) -> Option<u64> {

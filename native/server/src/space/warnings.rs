@@ -49,7 +49,7 @@ impl Warnings {
 }
 
 pub(super) fn disk(Measured { dir, disk, outlook }: &Measured, volumes: &Volumes) -> String {
-    if volumes.purges && outlook.advice == SnapshotAdvice::Now {
+    if volumes.purges && (outlook.advice == SnapshotAdvice::Now || outlook.restriction.is_none()) {
         return format!(
             "This server is short of disk: it needs the rest of {} for snapshots, after which it purges old logs and \
              goes on. If this happens often, enlarge the disk",

@@ -86,6 +86,13 @@ impl Disk {
         (self.retain.min(MAX_STEPS) as i64 + 2) * self.snapshot + self.floor()
     }
 
+    /// Whether the snapshots don't fit after which a purge could remove the log.
+    pub fn is_log_stuck(&self) -> bool {
+        let purged = self.free + self.freed_after(0).0;
+        let needed = self.retain.min(MAX_STEPS) as i64 * self.snapshot + self.floor();
+        self.has_logs && self.snapshot > 0 && purged < needed && self.best_plan(purged).is_none()
+    }
+
     /// The free space that growth needs.
     pub fn room_for_growth(&self) -> i64 {
         if self.has_logs {

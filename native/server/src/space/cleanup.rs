@@ -1,0 +1,57 @@
+//! Notices that znodes are being deleted to end a shortage of disk.
+//!
+//! A smaller tree needs less free space, so each delete would let more updates into the log. After a slow cleanup, the
+//! snapshots that free the log would fit no better than before. So the room that it makes is kept until it ends.
+
+use std::time::{Duration, Instant};
+
+/// A cleanup goes on as long as the data shrinks by a hundredth within this time.
+const STEP_TIME: Duration = Duration::from_secs(10);
+
+/// The size of the data over time.
+#[derive(Debug, Default)]
+pub(super) struct Cleanup {
+    /// The size from which the next step counts, and when the data had it.
+    mark: Option<(u64, Instant)>,
+    has_begun: bool,
+}
+
+impl Cleanup {
+    /// Whether a cleanup goes on that began while the disk was short.
+    pub fn goes_on(&mut self, is_short: bool, data: u64, now: Instant) -> bool {
+        self.mark.take_if(|(_, at)| now - *at > STEP_TIME);
+        match self.mark {
+            Some((size, _)) if data < size - size / 100 => {
+                self.mark = Some((data, now));
+                self.has_begun = true;
+            }
+            Some((size, _)) if is_short && !self.has_begun => self.mark = Some((size.max(data), now)),
+            Some(_) => {}
+            None => *self = Cleanup { mark: is_short.then_some((data, now)), has_begun: false },
+        }
+        self.has_begun
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn it_begins_in_a_shortage_and_ends_when_the_data_stops_shrinking() {
+        let (mut cleanup, start) = (Cleanup::default(), Instant::now());
+        for (second, is_short, data, goes_on, what) in [
+            (0, false, 2000, false, "there is room"),
+            (1, false, 1000, false, "routine deletes"),
+            (2, true, 3000, false, "the disk is short"),
+            (9, true, 3000, false, "it still is"),
+            (15, false, 2990, false, "a few znodes are deleted"),
+            (16, false, 2900, true, "many more"),
+            (25, false, 2800, true, "and more"),
+            (34, false, 2790, true, "only a few"),
+            (36, false, 2780, false, "for too long"),
+        ] {
+            assert_eq!(cleanup.goes_on(is_short, data, start + Duration::from_secs(second)), goes_on, "{what}");
+        }
+    }
+}
