@@ -4,6 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::time::Duration;
 use zebu_protocol::config::Ensemble;
 use zebu_protocol::id::ServerId;
 
@@ -12,6 +13,9 @@ pub const WORD: &str = "hlth";
 
 /// The command of the AdminServer that asks for it.
 pub const COMMAND: &str = "health";
+
+/// A disk that takes longer for a write doesn't count for a quorum, whichever program the server runs.
+pub const LONGEST_SYNC: Duration = Duration::from_secs(2);
 
 /// The answer. All of it was found out after the question, or at most a moment before.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,9 +26,13 @@ pub struct Checkup {
     pub disk: Disk,
     /// How long its last write took to reach the disk.
     pub sync_us: Option<u64>,
-    /// The voters to whose ports it could connect, and those to which it could not. Apache's servers are in neither list.
+    /// The voters that have answered on new connections to both ports, and those that have not. Apache's servers and
+    /// older ones of Zebu are in neither list.
     pub reached: Vec<ServerId>,
     pub unreached: Vec<ServerId>,
+    /// Those of `unreached` with which the handshake fails. `None` from Zebu 0.2.0, which tries no handshake.
+    #[serde(default)]
+    pub refused: Option<Vec<ServerId>>,
     /// Its main thread has not answered in time, so the following fields are unknown.
     pub is_busy: bool,
     /// It follows a leader that has missed its pings.

@@ -15,15 +15,12 @@ use std::time::{Duration, Instant};
 use std::{fs, io};
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
-use zebu_live::checkup::Disk;
+use zebu_live::checkup::{Disk, LONGEST_SYNC};
 use zebu_protocol::disk::names;
 use zebu_protocol::id::Zxid;
 
 /// The file that is written and removed again.
 const TEST_FILE: &str = "zebu.check.tmp";
-
-/// How long a write may take, unless `syncLimit` is very short.
-const PATIENCE: Duration = Duration::from_secs(2);
 
 /// A log without a write for so long is idle.
 const IDLE: Duration = Duration::from_millis(200);
@@ -123,7 +120,7 @@ impl DiskCheck {
 
     /// Checks the disks. `snapshot` is the newest one that the server has found or written.
     pub async fn run(self: &Arc<Self>, snapshot: Option<Zxid>) -> Disk {
-        let (asked, patience) = (Instant::now(), PATIENCE.min(self.backlog.sync_time() / 2));
+        let (asked, patience) = (Instant::now(), LONGEST_SYNC.min(self.backlog.sync_time() / 2));
         let waited = || {
             let testing = self.state.lock().testing_since.map(|since| since.elapsed());
             self.backlog.waited().max(testing.unwrap_or_default())

@@ -2,6 +2,7 @@
 
 use crate::config_file::reachable_lines;
 use crate::context::ServerContext;
+use crate::peers::link_check::Link;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
@@ -37,7 +38,13 @@ impl ServerContext {
         let (disk, links, is_leader_silent, learners) =
             tokio::join!(self.disk_check.run(snapshot), self.try_links(), self.is_leader_silent(), self.learners());
 
-        let having = |wanted| links.iter().filter(|(_, found)| *found == Some(wanted)).map(|(id, _)| *id).collect();
+        let having = |wanted: &[Link]| {
+            links
+                .iter()
+                .filter(|(_, found)| found.is_some_and(|link| wanted.contains(&link)))
+                .map(|(id, _)| *id)
+                .collect()
+        };
         let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
         let (stalled, idle) = {
             let (incidents, now) = (self.incidents.lock(), self.clock.now().mono);
@@ -48,8 +55,9 @@ impl ServerContext {
             voters: self.members.lock().in_force().map(Voters::of).collect(),
             disk,
             sync_us: self.disk_check.last_sync().map(|took| u64::try_from(took.as_micros()).unwrap_or(u64::MAX)),
-            reached: having(true),
-            unreached: having(false),
+            reached: having(&[Link::Works]),
+            unreached: having(&[Link::Silent, Link::Refused]),
+            refused: Some(having(&[Link::Refused])),
             is_busy: is_leader_silent.is_none(),
             is_leader_silent: is_leader_silent == Some(true),
             learners,
@@ -59,22 +67,22 @@ impl ServerContext {
         }
     }
 
-    /// An election needs both ports of any voter. The leader's quorum port is in use already.
-    async fn try_links(&self) -> Vec<(ServerId, Option<bool>)> {
+    /// An election needs both ports of any voter.
+    async fn try_links(&self) -> Vec<(ServerId, Option<Link>)> {
         let Some(check) = self.link_check.get() else { return Vec::new() };
-        let (members, leader) = (self.members.lock().clone(), self.serving().map(|serving| serving.leader));
+        let members = self.members.lock().clone();
 
         let mut attempts = JoinSet::new();
         for (id, line) in reachable_lines(&members, &self.cfg.servers) {
             if id != self.cfg.id && members.is_voter(id) {
                 let is_cut = self.cut_links.lock().contains(&id);
-                let attempt = check.clone().reaches(id, (Some(id) != leader).then_some(line.quorum_port));
-                attempts.spawn(async move { (id, if is_cut { Some(false) } else { attempt.await }) });
+                let attempt = check.clone().reaches(id, line.quorum_port);
+                attempts.spawn(async move { (id, if is_cut { Some(Link::Silent) } else { attempt.await }) });
             }
         }
 
         let mut links = attempts.join_all().await;
-        links.sort();
+        links.sort_by_key(|(id, _)| *id);
         links
     }
 

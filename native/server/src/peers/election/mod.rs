@@ -10,8 +10,10 @@ mod peer;
 mod place;
 mod reach;
 
+use super::channel::Channel;
+use super::link_check::{self, Link};
 use super::peer_listener::{PeerListener, PeerPort};
-use super::peer_security::{PeerSecurity, expect_message};
+use super::peer_security::{HandshakeError, PeerSecurity, expect_message};
 use crate::config_file::{ServerLine, ZooCfg, bracketed};
 use crate::net::descriptors::share;
 use crate::net::listen::{self, ListenError, Listener};
@@ -177,15 +179,14 @@ impl Election {
     }
 }
 
-/// Tries whether other servers can be reached. It opens an election connection only if there is none.
+/// Tries whether other servers can be reached.
 #[derive(Clone)]
 pub struct LinkCheck(Arc<Peers>);
 
 impl LinkCheck {
-    /// Tries the election port of a peer, and its quorum port if that is given. `None` for Apache's server, which would
-    /// log a warning each time.
-    pub async fn reaches(self, id: ServerId, quorum_port: Option<u16>) -> Option<bool> {
-        self.0.get(id)?.can_be_reached(quorum_port, &self.0.rules).await
+    /// Tries both ports of a peer. `None` if it can't be asked: it runs Apache's server or an older Zebu.
+    pub async fn reaches(self, id: ServerId, quorum_port: u16) -> Option<Link> {
+        self.0.get(id)?.check_link(quorum_port, &self.0.rules).await
     }
 }
 
@@ -239,6 +240,10 @@ async fn greet(stream: TcpStream, remote: SocketAddr, peers: &Peers) -> Result<(
     listen::tune(&stream, KEEPALIVE_TIMEOUT);
     let Some(mut channel) = rules.security.accept(stream).await.map_err(|e| e.to_string())? else { return Ok(()) };
     channel.received.reserve(512);
+    if link_check::take_mark(&mut channel).await.map_err(|e| e.to_string())? {
+        return answer_check(channel, rules).await.map_err(|e| e.to_string());
+    }
+
     let initial = loop {
         let buf = &mut channel.received;
         expect_message(buf).map_err(|e| e.to_string())?;
@@ -292,6 +297,12 @@ async fn greet(stream: TcpStream, remote: SocketAddr, peers: &Peers) -> Result<(
     }
     debug!("election port: connected with server {from} at {remote}");
     peer.keep(channel, peers.deliver.clone());
+    Ok(())
+}
+
+async fn answer_check(mut channel: Channel, rules: &Rules) -> Result<(), HandshakeError> {
+    rules.security.authenticate(&mut channel).await?;
+    link_check::answer(&mut channel, rules.me).await?;
     Ok(())
 }
 

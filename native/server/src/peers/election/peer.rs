@@ -3,7 +3,9 @@
 use super::place::{Place, Places, Unreachable};
 use super::reach::Reach;
 use crate::net::listen;
+use crate::net::refusals::Refusals;
 use crate::peers::channel::{Channel, Reader, Writer};
+use crate::peers::link_check::{self, CheckError, Link, MARK};
 use crate::peers::peer_security::{HandshakeError, PeerSecurity, expect_message, within};
 use crate::support::addresses::IpPreference;
 use crate::support::host_names::{HOST_NAMES, InUse};
@@ -20,7 +22,7 @@ use tokio::time::{sleep, timeout, timeout_at};
 use tracing::{debug, info, warn};
 use zebu_protocol::id::ServerId;
 use zebu_protocol::input::Input;
-use zebu_protocol::wire::frame::split_frame;
+use zebu_protocol::wire::frame::{frame, split_frame};
 use zebu_protocol::wire::notification::{MAX_MESSAGE, Notification, ServerState};
 
 /// When a connection that lasted at least this long ends, the peer is contacted to check whether it is still running.
@@ -51,8 +53,8 @@ pub const CALL_INTERVAL: Duration = Duration::from_millis(300);
 /// The pause before connecting to a peer that has refused the last connection because of TLS or SASL.
 const PAUSE_AFTER_REFUSAL: Duration = Duration::from_millis(200);
 
-/// How long a check of a link waits. TCP repeats a lost attempt after a second.
-const CHECK_TIMEOUT: Duration = Duration::from_millis(1500);
+/// How long a check of a link waits. TCP repeats a lost attempt after a second, and TLS and SASL need six round trips.
+const CHECK_TIMEOUT: Duration = Duration::from_millis(2300);
 
 /// How often that check looks for the peer's notification.
 const CHECK_POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -87,6 +89,7 @@ pub struct Peer {
     /// Signals a new connection.
     connected: Notify,
     reach: Reach,
+    failed_checks: Refusals,
 }
 
 /// The connection to a peer and what waits to be sent.
@@ -110,8 +113,8 @@ struct Slot {
     is_unheard: bool,
     /// How many connections were closed without having brought anything, since the last notification.
     silent_connections: u32,
-    /// Whether its last notification lacked the comment lines that Zebu puts before the members.
-    is_apache: bool,
+    /// Whether its last notification has ended with [`MARK`]. `None` before the first one.
+    answers_checks: Option<bool>,
 }
 
 impl Slot {
@@ -166,6 +169,7 @@ impl Peer {
             wake: Notify::new(),
             connected: Notify::new(),
             reach: Reach::new(id),
+            failed_checks: Refusals::new(),
         }
     }
 
@@ -198,41 +202,49 @@ impl Peer {
         let mut slot = self.slot.lock();
         let is_wanted = note.is_inquiry() || slot.inquiry.as_ref().is_some_and(|inquiry| inquiry.is_wanted);
         if !note.is_inquiry() {
-            slot.waiting = Some(note.frame());
+            slot.waiting = Some(marked(note));
         }
         // Only a server that looks for a leader needs responses.
         let looks = note.state == ServerState::Looking;
-        slot.inquiry = looks.then(|| Inquiry { message: note.inquiry().frame(), is_wanted });
+        slot.inquiry = looks.then(|| Inquiry { message: marked(&note.inquiry()), is_wanted });
         match &slot.connection {
             Some(connection) => connection.wake.notify_one(),
             None => self.wake.notify_one(),
         }
     }
 
-    /// Whether it accepts connections at its election port and at this one, and has spoken on its election connection.
-    /// `None` if it is Apache's server.
-    pub async fn can_be_reached(&self, quorum_port: Option<u16>, rules: &Rules) -> Option<bool> {
-        let Slot { is_apache, was_refused, .. } = *self.slot.lock();
-        if is_apache {
+    /// Makes new connections to its election port and to this one. `None` if it doesn't answer such checks.
+    pub async fn check_link(&self, quorum_port: u16, rules: &Rules) -> Option<Link> {
+        let deadline = tokio::time::Instant::now() + CHECK_TIMEOUT;
+        let is_unknown = self.slot.lock().answers_checks.is_none();
+        if is_unknown && timeout_at(deadline, self.is_heard()).await.is_err() {
+            return Some(if self.slot.lock().was_refused { Link::Refused } else { Link::Silent });
+        }
+        if self.slot.lock().answers_checks == Some(false) {
             return None;
         }
 
-        let deadline = tokio::time::Instant::now() + CHECK_TIMEOUT;
         let election = {
             let places = self.places.lock();
             places.moved().unwrap_or(&places.listed).clone()
         };
-        let quorum = quorum_port.map(|port| Place { port, ..election.clone() });
-        let accepts = async |place: Option<Place>| match place {
-            Some(place) => {
-                matches!(timeout(CHECK_TIMEOUT, place.connect(rules.preference, CHECK_TIMEOUT)).await, Ok(Ok(_)))
-            }
-            None => true,
-        };
-        let is_open = !was_refused && tokio::join!(accepts(Some(election)), accepts(quorum)) == (true, true);
+        let quorum = Place { port: quorum_port, ..election.clone() };
+        let both = async { tokio::try_join!(self.ask(&election, &MARK, rules), self.ask(&quorum, &[], rules)) };
 
-        // A proxy accepts connections for a dead server too.
-        Some(is_open && timeout_at(deadline, self.is_heard()).await.is_ok())
+        Some(match timeout_at(deadline, both).await {
+            Ok(Ok(_)) => Link::Works,
+            Ok(Err(CheckError::NoAnswer)) | Err(_) => Link::Silent,
+            Ok(Err(why @ (CheckError::OtherServer(_) | CheckError::Handshake(_)))) => {
+                self.failed_checks.log(format_args!("a new connection to server {} fails: {why}", self.id));
+                Link::Refused
+            }
+        })
+    }
+
+    async fn ask(&self, place: &Place, greeting: &[u8], rules: &Rules) -> Result<(), CheckError> {
+        let stream = place.connect(rules.preference, CHECK_TIMEOUT).await.map_err(|_| CheckError::NoAnswer)?;
+        listen::tune(&stream, KEEPALIVE_TIMEOUT);
+        link_check::ask(&rules.security, &place.host, stream, greeting, self.id).await
     }
 
     /// Waits for a connection on which the peer has sent a notification. It sends one on each new connection.
@@ -476,6 +488,7 @@ impl Peer {
                 if payload.is_empty() {
                     return Err("it sent an empty message".into());
                 }
+                let is_marked = payload.ends_with(&MARK);
                 match Notification::decode(payload) {
                     Ok(note) => {
                         // A message from a replaced connection must not count for the new one.
@@ -485,7 +498,7 @@ impl Peer {
                         if std::mem::take(&mut slot.was_refused) {
                             self.reach.succeeded();
                         }
-                        slot.is_apache = !note.config.starts_with('#');
+                        slot.answers_checks = Some(is_marked);
                         if slot.is_current(number) {
                             deliver(Input::Notification { from: self.id, notification: note });
                         }
@@ -543,4 +556,12 @@ impl Peer {
             slot.silent_connections += 1;
         }
     }
+}
+
+/// A notification that says that this server answers checks of links. All servers ignore bytes after its end.
+fn marked(note: &Notification) -> Bytes {
+    frame(|out| {
+        note.encode(out);
+        out.extend_from_slice(&MARK);
+    })
 }

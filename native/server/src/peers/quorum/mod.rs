@@ -14,6 +14,7 @@ mod retention;
 mod tests;
 
 use super::channel::{Channel, Reader, Writer};
+use super::link_check;
 use super::peer_listener::{PeerListener, PeerPort};
 use super::peer_security::{PeerSecurity, expect_message, within};
 use crate::config_file::{ServerLine, ZooCfg};
@@ -101,6 +102,7 @@ pub struct Quorum<Q> {
 
 /// The state that all connections share.
 struct Shared<Q> {
+    me: ServerId,
     mailbox: Arc<Mailbox<Q>>,
     disk: Arc<DiskBacklog>,
     /// The runtime of the owner thread.
@@ -218,6 +220,7 @@ impl<Q: Send + 'static> Quorum<Q> {
         let field = cfg.max_buffer.saturating_mul(2);
         let core = cfg.core();
         let shared = Arc::new(Shared {
+            me: cfg.id,
             broken: Refusals::new(),
             mailbox,
             disk,
@@ -441,7 +444,11 @@ async fn accept<Q: Send + 'static>(listener: Listener, shared: Arc<Shared<Q>>, s
             let handshake = async {
                 let Some(mut channel) = shared.security.accept(stream).await? else { return Ok(None) };
                 shared.security.authenticate(&mut channel).await?;
-                Ok(Some(channel))
+                match link_check::answer(&mut channel, shared.me).await {
+                    Ok(false) => Ok(Some(channel)),
+                    // A learner may give up before its first packet.
+                    Ok(true) | Err(_) => Ok(None),
+                }
             };
             match within(shared.silence, handshake).await {
                 Ok(Some(channel)) => {

@@ -67,6 +67,7 @@ async fn connected() -> (Quorum<()>, TcpStream, TcpStream) {
     let theirs = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
     let (ours, _) = listener.accept().await.unwrap();
     let shared = Arc::new(Shared {
+        me: ServerId(1),
         broken: Refusals::new(),
         mailbox: Arc::new(Mailbox::new()),
         disk: Arc::new(DiskBacklog::new(LINGER)),

@@ -1,0 +1,104 @@
+//! Asks a peer for its id on a new connection, after TLS and SASL. An election needs such connections on both ports.
+//!
+//! An open port proves little: a proxy accepts connections for a dead server, and old connections outlast a certificate.
+//! Only servers that end their notifications with [`MARK`] are asked. The others would log a warning each time.
+
+use super::channel::Channel;
+use super::peer_security::{HandshakeError, PeerSecurity, expect_message};
+use super::quorum_sasl::SaslError;
+use bytes::Buf as _;
+use std::io;
+use tokio::net::TcpStream;
+use zebu_protocol::id::ServerId;
+
+/// The question. No message of ZooKeeper begins like this, on either port.
+pub const MARK: [u8; 8] = *b"\xfezebu-id";
+
+/// What a check has found.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Link {
+    Works,
+    Silent,
+    /// TLS or SASL fails, or another server answers.
+    Refused,
+}
+
+/// Why a check has failed.
+#[derive(Debug, thiserror::Error)]
+pub enum CheckError {
+    #[error("there is no answer")]
+    NoAnswer,
+    #[error("server {0} answers at its address")]
+    OtherServer(ServerId),
+    #[error(transparent)]
+    Handshake(HandshakeError),
+}
+
+impl From<HandshakeError> for CheckError {
+    /// A proxy closes the connection if it can't pass it on, which says nothing about TLS or SASL.
+    fn from(error: HandshakeError) -> CheckError {
+        match error {
+            HandshakeError::Io(e) if e.kind() != io::ErrorKind::InvalidData => CheckError::NoAnswer,
+            HandshakeError::TlsClosed
+            | HandshakeError::TimedOut
+            | HandshakeError::Sasl(SaslError::Io(_) | SaslError::Abandoned) => CheckError::NoAnswer,
+            other => CheckError::Handshake(other),
+        }
+    }
+}
+
+/// Asks the server at the other end whether it is `expected`. The election port needs [`MARK`] as its `greeting`.
+///
+/// # Errors
+/// See [`CheckError`].
+pub async fn ask(
+    security: &PeerSecurity,
+    host: &str,
+    stream: TcpStream,
+    greeting: &[u8],
+    expected: ServerId,
+) -> Result<(), CheckError> {
+    let mut channel = security.connect(host, stream, greeting).await?;
+    match read_id(&mut channel).await? {
+        Some(id) if id == expected => Ok(()),
+        Some(other) => Err(CheckError::OtherServer(other)),
+        None => Err(CheckError::NoAnswer),
+    }
+}
+
+async fn read_id(channel: &mut Channel) -> Result<Option<ServerId>, HandshakeError> {
+    channel.writer.write_all(&MARK).await?;
+    let is_whole = channel.fill(MARK.len() + size_of::<i64>()).await?;
+    expect_message(&channel.received)?;
+
+    let mut id = channel.received.strip_prefix(&MARK).filter(|_| is_whole);
+    Ok(id.as_mut().map(|id| ServerId(id.get_i64())))
+}
+
+/// Consumes [`MARK`] if that is what the peer sends next.
+///
+/// # Errors
+/// The connection broke.
+pub async fn take_mark(channel: &mut Channel) -> io::Result<bool> {
+    // Other messages may be shorter.
+    let is_mark = channel.fill(1).await?
+        && channel.received[0] == MARK[0]
+        && channel.fill(MARK.len()).await?
+        && channel.received.starts_with(&MARK);
+    if is_mark {
+        channel.received.advance(MARK.len());
+    }
+    Ok(is_mark)
+}
+
+/// Answers if the peer asks, on a connection that has passed TLS and SASL. Returns whether it has asked.
+///
+/// # Errors
+/// The connection broke.
+pub async fn answer(channel: &mut Channel, me: ServerId) -> io::Result<bool> {
+    let has_asked = take_mark(channel).await?;
+    if has_asked {
+        channel.writer.write_all(&[MARK, me.0.to_be_bytes()].concat()).await?;
+    }
+    Ok(has_asked)
+}
