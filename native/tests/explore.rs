@@ -51,14 +51,20 @@ fn the_rows_and_links_are_those_of_the_labs_report() {
 
 #[test]
 fn the_report_says_for_whom_it_holds_and_how_apache_differs() {
-    let (_, output) = explore(&format!("one-site {QUICK}"));
-    assert!(output.contains("These results are for Zebu's servers."), "{output}");
+    let marks = |args: &str| {
+        let (_, output) = explore(&format!("one-site --seeds 1 --leader 3 {args}"));
+        assert!(output.contains("These results are for Zebu's servers."), "{output}");
+        let mark = |failure: &str| output.lines().find(|line| line.ends_with(failure)).expect(failure).to_string();
+        ["the leader pauses for 8000 ms", "rolling restart, leader last"].map(mark).join("\n") + "\n" + &output
+    };
+    let lines =
+        |text: &str| [0, 1].map(|index| text.lines().nth(index).unwrap().split("| ").nth(1).unwrap()[..4].to_string());
 
-    let mark = |failure: &str| output.lines().find(|line| line.ends_with(failure)).expect(failure);
-    assert!(mark("the leader pauses for 8000 ms").contains("differs ["));
-    assert!(mark("the leader loses power").contains("| same"));
-    assert!(mark("rolling restart, leader last").contains("not compared"));
-    assert!(output.contains("the leader expired sessions"), "{output}");
+    assert_eq!(lines(&marks("")), ["same", "not "]);
+    assert_eq!(lines(&marks("--session-timeout 7s")), ["not ", "not "]);
+
+    let short = marks("--session-timeout 6s");
+    assert!(lines(&short)[0] == "diff" && short.contains("One run of 3.9: sessions lost 6"), "{short}");
 }
 
 #[test]

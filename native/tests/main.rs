@@ -1,5 +1,6 @@
 //! The tests that run the program. They are one program, because each program is linked with all crates.
 
+mod apache_marks;
 mod bench;
 mod common;
 mod damage;

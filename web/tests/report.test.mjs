@@ -19,7 +19,7 @@ async function open(presets) {
 // The cells of each row, and the link to its worst run.
 async function wholeTable(page) {
   await page.locator('.report-table').waitFor({ timeout: 300_000 });
-  const more = page.getByRole('button', { name: /^Show \d+ more$/ });
+  const more = page.getByRole('button', { name: /^Show (\d+ more|all \d+ rows)$/ });
   while (await more.count()) await more.first().click();
 
   return page.locator('.report-line').evaluateAll((lines) =>
@@ -44,7 +44,11 @@ test('the table equals that of the command line, a row opens its run, and Back r
   const [expected] = JSON.parse(stdout).reports;
   const lab = await open('one-site');
   const { page } = lab;
+  const start = await lab.button('Try every failure').boundingBox();
+  assert.ok(start.y + start.height <= page.viewportSize().height, 'the main button is on the screen');
   await lab.button('Try every failure').click();
+  await page.getByText('no client is disconnected or waits').waitFor({ timeout: 300_000 });
+  assert.ok((await page.locator('.report-line').count()) <= 10);
 
   const table = await wholeTable(page);
   assert.equal(table.length, expected.by_role.length);
@@ -58,6 +62,7 @@ test('the table equals that of the command line, a row opens its run, and Back r
   await page.getByText("These results are for Zebu's servers").waitFor();
   const conclusions = await page.locator('.report-conclusions li').allTextContents();
   assert.deepEqual(conclusions.slice(0, 3), expected.conclusions.slice(0, 3));
+  assert.match(conclusions[3], /writes pause for .* \(worst of 3 runs\)/);
 
   await page.getByRole('link', { name: 'The leader loses power' }).click();
   await page.locator('.chart-totals').first().getByText(table[0].outage_us).first().waitFor();
@@ -77,9 +82,6 @@ test('workers compare three and five servers in maintenance, and a browser witho
     if (!hasWorkers) await page.evaluate(() => (window.Worker = undefined));
 
     await page.getByRole('link', { name: 'Three or five servers' }).click();
-    await page.getByLabel('Which failures').selectOption('maintenance');
-    await page.getByLabel('Seeds, at least').fill('1');
-    await lab.button('Try every failure').click();
     tables.push(await wholeTable(page));
 
     const [three, five] = await page.locator('.report-conclusions li:first-child').allTextContents();
@@ -93,6 +95,7 @@ test('workers compare three and five servers in maintenance, and a browser witho
 test('a wrong option is refused, and a long report shows progress and can be cancelled', async () => {
   const lab = await open('two-sites/tie-breaker');
   const { page } = lab;
+  await page.getByText('Options: One failure at a time').click();
   await page.getByLabel('Seeds, at least').fill('-1');
   await lab.button('Try every failure').click();
   await page.getByRole('alert').getByText('must be from 1 to 100').waitFor();

@@ -47,6 +47,12 @@ def differences(expected: list[Figures], measured: list[Figures], tick: float) -
     return found
 
 
+def excesses(expected: list[Figures], measured: list[Figures], tick: float) -> list[str]:
+    """The times in which any real run is more than a tick above the worst of the expected ones."""
+    names = ("outage", "wait")
+    return [f"worst {name}" for name in names if max(values(measured, name)) > max(values(expected, name)) + tick]
+
+
 def cell(runs: list[Figures], name: str, *, with_range: bool = False) -> str:
     found = values(runs, name)
     if name in COUNTS:

@@ -69,7 +69,7 @@ async def observe(testbed: Testbed, pair: Pair, phase: float) -> Figures:
         for client in clients:
             client.writes.longest = client.reads.longest = 0.0
         tasks += [group.create_task(inject(testbed, fault)) for fault in pair.faults]
-        await asyncio.sleep(last_change + OBSERVED_TICKS * pair.tick + 2 * pair.transfer)
+        await asyncio.sleep(last_change + max(OBSERVED_TICKS * pair.tick, pair.session) + 2 * pair.transfer)
         if all(client.confirmed[-1] < time.monotonic() - LAST_TICKS * pair.tick for client in clients):
             await asyncio.sleep(EXTRA_TICKS * pair.tick)
 

@@ -11,6 +11,8 @@ class Pair:
     deployment: Json
     failure: str
     faults: list[Json]
+    # Whether no single real run may exceed the worst simulated one.
+    is_bounded: bool = False
 
     @property
     def name(self) -> str:
@@ -19,6 +21,10 @@ class Pair:
     @property
     def tick(self) -> float:
         return self.deployment["timeouts"]["tick_ms"] / 1000
+
+    @property
+    def session(self) -> float:
+        return self.deployment["load"]["session_ms"] / 1000
 
     @property
     def transfer(self) -> float:
@@ -51,6 +57,12 @@ def with_members(base: Json, **columns: list[Any]) -> Json:
 def with_round_trips(base: Json, **milliseconds: int) -> Json:
     """`AB=80` sets the round trip between the sites A and B."""
     return base | {"round_trips": [{"between": link(*ends), "us": ms * 1000} for ends, ms in milliseconds.items()]}
+
+
+def with_sessions(seconds: int) -> Json:
+    base = deployment(f"Sessions of {seconds} s", 3, {"A": [1, 2, 3]}, tick_ms=2000)
+    timeouts = base["timeouts"] | {"max_session_ms": seconds * 1000}
+    return base | {"timeouts": timeouts, "load": {"writes_per_second": 10, "session_ms": seconds * 1000}}
 
 
 def at(place: int | str) -> Json:
@@ -121,10 +133,20 @@ PAIRS = [
         fault("cut-off", at(1), for_ms=20_000) + fault("crash", at(3), after_ms=25_000),
     ),
     Pair(SHORT_SESSIONS, "The leader pauses for 8 s", fault("pause", at(3), for_ms=8000)),
-    Pair(SHORT_SESSIONS, "The leader loses power", fault("power-off", at(3))),
+    Pair(SHORT_SESSIONS, "The leader loses power", fault("power-off", at(3)), is_bounded=True),
+    Pair(with_sessions(40), "The leader loses power", fault("power-off", at(3)), is_bounded=True),
+    Pair(with_sessions(120), "The leader loses power", fault("power-off", at(3)), is_bounded=True),
     Pair(SHORT_SESSIONS, "One link of the leader is cut", fault("cut-link", link(2, 3))),
     Pair(MUCH_DATA, "A follower loses its disk", fault("lost-disk", at(1), for_ms=2000)),
     Pair(READ_ONLY, "The observer's site is cut off", fault("cut-off", at("B"))),
+    # These have the values of a default report of three servers.
+    Pair(LONG_TICKS, "The leader crashes", fault("crash", at(1))),
+    Pair(LONG_TICKS, "A follower crashes", fault("crash", at(2))),
+    Pair(LONG_TICKS, "The leader loses power", fault("power-off", at(1))),
+    Pair(LONG_TICKS, "A follower loses power", fault("power-off", at(2))),
+    Pair(LONG_TICKS, "A follower pauses for 8 s", fault("pause", at(2), for_ms=8000)),
+    Pair(LONG_TICKS, "The leader's disk is full", fault("full-disk", at(1))),
+    Pair(LONG_TICKS, "One link of the leader is cut", fault("cut-link", link(1, 2))),
     Pair(LONG_TICKS, "The leader pauses for 8 s", fault("pause", at(1), for_ms=8000)),
     Pair(LONG_TICKS, "The leader is cut off for 7 s", fault("cut-off", at(1), for_ms=7000)),
     Pair(LONG_TICKS, "The leader is cut off for 4 s", fault("cut-off", at(1), for_ms=4000)),

@@ -14,7 +14,8 @@ from concurrent.futures import ProcessPoolExecutor
 
 sys.path += [str(pathlib.Path(__file__).resolve().parents[1] / folder) for folder in (".", "faults", "../tests/kazoo")]
 
-from figures import COUNTS, Figures, cell, differences, values
+from apache import store
+from figures import COUNTS, Figures, cell, differences, excesses, values
 from hosts import run
 from measurement import measure
 from pairs import PAIRS, Json, Pair
@@ -93,6 +94,11 @@ def compare(pairs: list[Pair], options: argparse.Namespace, folder: pathlib.Path
             continue
 
         differing = differences(predicted, measured, pair.tick)
+        if pair.is_bounded and not options.apache:
+            differing += excesses(predicted, measured, pair.tick)
+        if options.store:
+            store(pair, options.store, measured[0], differing)
+
         print(row(pair, predicted, measured, differing))
         stops = {math.isinf(outage) for outage in values(predicted + measured, "outage")}
         passed += bool(options.apache) or (not differing and len(stops) == 1)
@@ -108,7 +114,10 @@ def main() -> int:
     parser.add_argument("--runs", type=int, default=3, help="the number of real runs of each pair")
     parser.add_argument("--jobs", type=int, default=12, help="the number of runs at the same time")
     parser.add_argument("--apache", metavar="CLASS_PATH", help="measure Apache's servers")
+    parser.add_argument("--store", metavar="VERSION", help="keep the runs of that version for the marks of reports")
     options = parser.parse_args()
+    if options.store and not (options.apache and options.runs == 1):
+        parser.error("--store needs --apache and --runs=1")
     if "ZEBU" not in os.environ:
         parser.error("set ZEBU to the path of the program")
     if min(options.runs, options.jobs) < 1:

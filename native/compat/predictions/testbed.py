@@ -142,6 +142,7 @@ class Testbed:
 
     def _configure(self, host: Host) -> None:
         keys = {"tick_ms": "tickTime", "init_limit": "initLimit", "sync_limit": "syncLimit"}
+        keys["max_session_ms"] = "maxSessionTimeout"
         settings = SETTINGS | {keys[name]: value for name, value in self.deployment["timeouts"].items()}
         settings |= {"4lw.commands.whitelist": "*"} | (READ_ONLY if "read_only" in self.deployment else {})
         if self.deployment.get("admin"):

@@ -19,7 +19,7 @@ pub fn run(progress: &ProgressLine) -> Result<Outcome> {
     table_script(script("predictions.py", progress)?, "predictions", progress)
 }
 
-/// Runs them with Apache ZooKeeper 3.8 and 3.9. The tables name the differences, which are no failures.
+/// Runs them with Apache ZooKeeper 3.8 and 3.9. The differences are no failures. They are stored for the marks of reports.
 ///
 /// # Errors
 /// Like [`run`].
@@ -27,7 +27,7 @@ pub fn run_with_apache(progress: &ProgressLine) -> Result<Outcome> {
     let mut outcome = Outcome::default();
     for (version, class_path) in [("3.8", setup::apache(progress)?.class_path), ("3.9", setup::apache_3_9(progress)?)] {
         let mut command = script("predictions.py", progress)?;
-        command.args(["--runs=1", "--jobs=8", "--apache", &class_path]);
+        command.args(["--runs=1", "--jobs=8", "--apache", &class_path, "--store", version]);
         outcome.add(table_script(command, &format!("predictions-{version}"), progress)?);
     }
     Ok(outcome)

@@ -161,9 +161,12 @@ impl fmt::Display for Conclusion {
                 }
             }
             Self::SingleSite => f.write_str("Everything is in one site, and depends on it."),
-            Self::LongestOutage { case, us } => write!(f, "Writes pause for up to {:.1} s ({case}).", *us as f64 / 1e6),
-            Self::MostSessionsLost { case, sessions: 1 } => write!(f, "Up to 1 session is lost ({case})."),
-            Self::MostSessionsLost { case, sessions } => write!(f, "Up to {sessions} sessions are lost ({case})."),
+            Self::LongestOutage { case, us } => {
+                write!(f, "Writes pause for {:.1} s in the worst run ({case}).", *us as f64 / 1e6)
+            }
+            Self::MostSessionsLost { case, sessions } => {
+                write!(f, "Sessions lost in the worst run: {sessions} ({case}).")
+            }
         }
     }
 }

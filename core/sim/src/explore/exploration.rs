@@ -4,7 +4,7 @@ use super::experiment::{ExperimentError, ExperimentSpec};
 use super::line::Line;
 use super::options::Options;
 use super::outcomes::Outcomes;
-use super::plan::{self, PlannedRun};
+use super::plan::{self, PlannedRun, Start};
 use super::report::Report;
 use super::situation::Situation;
 use super::timing::Timing;
@@ -16,7 +16,6 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::ops::RangeInclusive;
 use serde::{Deserialize, Serialize};
-use zebu_protocol::id::ServerId;
 
 /// The longest time that the timeouts may demand for one failure.
 const MAX_RUN_SECONDS: u64 = 1800;
@@ -28,7 +27,7 @@ const MAX_WRITES: u64 = 200_000;
 pub struct Exploration {
     deployment: Deployment,
     options: Options,
-    leaders: Vec<ServerId>,
+    leaders: Vec<Start>,
     runs: Vec<PlannedRun>,
     /// Those of the first runs.
     outcomes: Vec<TrialOutcome>,
@@ -87,6 +86,7 @@ impl Exploration {
         let ids = deployment.servers.iter().map(|server| server.id);
         let leaders =
             Vec::from_iter(ids.filter(|id| deployment.leader.map_or(ensemble.may_lead(*id), |one| one == *id)));
+        let leaders = plan::starts(deployment, &leaders);
         let runs = plan::all(deployment, &ensemble, &leaders, options);
         let deployment = deployment.clone();
         Ok(Exploration { deployment, options, leaders, runs, outcomes: Vec::new(), trial: None, report: None })
@@ -104,7 +104,7 @@ impl Exploration {
         let mut exploration = Exploration::new(deployment, Options { pairs: false, maintenance: false, ..options })?;
         exploration.runs.truncate(exploration.healthy_runs());
         for situation in lines.into_iter().map(Situation::Given) {
-            let experiment = situation.experiment(deployment, exploration.leaders[0], 1);
+            let experiment = situation.experiment(deployment, exploration.leaders[0].0, 1);
             experiment.world()?;
             check_length(deployment, Timing::new(deployment, &experiment.faults).end())?;
             exploration.runs.extend(plan::runs(situation, &exploration.leaders, options));

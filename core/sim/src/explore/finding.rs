@@ -4,13 +4,16 @@ use super::conclusion::{Conclusion, Tried};
 use super::line::Line;
 use super::outcomes::{Figure, Measure};
 use super::report::Report;
-use super::situation::Situation;
+use super::situation::{Scope, Situation};
+use super::trial::Stop;
 use crate::sim::check::Rule;
 use alloc::vec::Vec;
 use core::fmt;
 
 /// For whom the findings hold.
 pub const HOLDS_FOR: &str = "These results are for Zebu's servers. Apache ZooKeeper differs in some failures.";
+
+const OVERLAP: &str = "If applications keep their locks until LOST, two can hold the same";
 
 /// One sentence about a deployment.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,6 +29,8 @@ pub enum Finding<'a> {
     Worst { measure: Measure, line: &'a Line, value: u64 },
     /// The longest time that a server with an empty disk takes until it serves, and the time of `initLimit`.
     CatchUp { us: u64, init_limit_us: u64 },
+    /// Writes stop in this failure of a site only because no client is left.
+    NoClientsLeft(&'a Line),
 }
 
 impl Finding<'_> {
@@ -35,7 +40,7 @@ impl Finding<'_> {
             Finding::Violates { .. } => true,
             Finding::Maintenance { stopped, .. } => *stopped > 0,
             Finding::Survival(conclusion) => conclusion.is_bad(),
-            Finding::Worst { .. } | Finding::CatchUp { .. } => false,
+            Finding::Worst { .. } | Finding::CatchUp { .. } | Finding::NoClientsLeft(_) => false,
         }
     }
 
@@ -64,7 +69,13 @@ impl Report {
         let survival = Conclusion::of(&self.deployment, &tried(self.lines()), &tried(lines));
         all.extend(survival.into_iter().map(Finding::Survival));
 
-        for measure in [Measure::Outage, Measure::WriteWait, Measure::SessionsLost, Measure::LocksLost] {
+        let lacks_clients =
+            |line: &&Line| line.situation().scope() == Scope::Site && line.outcomes().stop() == Some(Stop::NoClients);
+        all.extend(lines.iter().find(lacks_clients).map(Finding::NoClientsLeft));
+
+        for measure in
+            [Measure::Outage, Measure::WriteWait, Measure::SessionsLost, Measure::LocksLost, Measure::Overlap]
+        {
             all.extend(self.worst(measure).map(|(line, value)| Finding::Worst { measure, line, value }));
         }
         if self.deployment.data_mb > 0
@@ -105,12 +116,22 @@ impl fmt::Display for Finding<'_> {
                 write!(f, "With one server in maintenance, does not survive {stopped} of {tried} failures of another.")
             }
             Self::Survival(conclusion) => conclusion.fmt(f),
-            Self::Worst { measure, line, value } => match measure {
-                Measure::Outage => write!(f, "Writes pause for up to {:.1} s ({line}).", seconds(value)),
-                Measure::WriteWait => write!(f, "A client waits for up to {:.1} s ({line}).", seconds(value)),
-                Measure::LocksLost => write!(f, "Curator clients that give up their locks: up to {value} ({line})."),
-                _ => write!(f, "Sessions that expire: up to {value} ({line})."),
-            },
+            Self::Worst { measure, line, value } => {
+                match measure {
+                    Measure::Outage => write!(f, "Writes pause for {:.1} s", seconds(value)),
+                    Measure::WriteWait => write!(f, "A client waits for {:.1} s", seconds(value)),
+                    Measure::LocksLost => write!(f, "Curator clients that get LOST: {value}"),
+                    Measure::Overlap => write!(f, "{OVERLAP} for {:.1} s", seconds(value)),
+                    _ => write!(f, "Sessions lost: {value}"),
+                }?;
+                match line.runs().len() {
+                    1 => write!(f, " in the only run ({line})."),
+                    runs => write!(f, " in the worst of {runs} runs ({line})."),
+                }
+            }
+            Self::NoClientsLeft(line) => {
+                write!(f, "If {line}, the other servers keep a quorum, but no client reaches them.")
+            }
             Self::CatchUp { us, init_limit_us } => {
                 let (time, limit) = (seconds(us), seconds(init_limit_us));
                 write!(f, "A server with an empty disk serves again after {time:.1} s, ")?;

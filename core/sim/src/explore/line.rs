@@ -11,6 +11,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt;
 use zebu_protocol::collections::{BTreeMap, order};
+use zebu_protocol::id::ServerId;
 
 /// The runs of one situation, or of several that differ only in equal servers.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,6 +50,10 @@ impl Line {
         &self.outcomes
     }
 
+    pub(super) fn plans(&self) -> &[PlannedRun] {
+        &self.runs
+    }
+
     /// One of its runs, of the deployment of its report.
     pub fn experiment(&self, deployment: &Deployment, run: usize) -> ExperimentSpec {
         let PlannedRun { situation, leader, seed } = &self.runs[run % self.runs.len()];
@@ -83,17 +88,21 @@ pub(super) fn by_role(deployment: &Deployment, lines: &[Line]) -> Vec<Line> {
 }
 
 fn of_one_run(deployment: &Deployment, run: &PlannedRun, outcome: TrialOutcome) -> Line {
+    let mentions = mentions_by_role(deployment, run.leader, &run.situation);
+    Line { runs: Vec::from([run.clone()]), outcomes: Vec::from([outcome]), mentions }
+}
+
+pub(super) fn mentions_by_role(deployment: &Deployment, leader: ServerId, situation: &Situation) -> Vec<Mention> {
     // The two ends of a link have no order, so the leader comes first.
-    let alone = |location: &&Location| role::mentions(deployment, run.leader, [*location].into_iter());
+    let alone = |location: &&Location| role::mentions(deployment, leader, [*location].into_iter());
     let mut locations = Vec::new();
-    for fault in run.situation.faults() {
+    for fault in situation.faults() {
         let mut ends = Vec::from_iter(fault.what.locations());
         order::sort_by_key(&mut ends, alone);
         locations.extend(ends);
     }
 
-    let mentions = role::mentions(deployment, run.leader, locations.into_iter());
-    Line { runs: Vec::from([run.clone()]), outcomes: Vec::from([outcome]), mentions }
+    role::mentions(deployment, leader, locations.into_iter())
 }
 
 impl fmt::Display for Line {

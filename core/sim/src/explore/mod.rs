@@ -22,7 +22,7 @@ mod tests;
 mod timing;
 mod trial;
 
-pub use apache::{Apache, Difference};
+pub use apache::{Apache, ApacheRun, Difference, apache_key};
 pub use conclusion::{Conclusion, NOT_MODELLED};
 pub use experiment::{ExperimentError, ExperimentSpec};
 pub use exploration::{Exploration, ExploreError, Progress, Task};

@@ -11,7 +11,7 @@ use zebu_protocol::collections::order;
 pub struct Outcomes<'a>(pub(super) &'a [TrialOutcome]);
 
 /// What is measured in each run. Times are microseconds.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Measure {
     /// The longest time without any confirmed write.
@@ -22,7 +22,7 @@ pub enum Measure {
     ReadWait,
     /// The clients that lost a connection.
     Disconnected,
-    /// The expired sessions.
+    /// The sessions that the ensemble has expired, or that Apache's Java client would have ended by itself.
     SessionsLost,
     /// The clients that would have given up their locks with Curator.
     LocksLost,
@@ -32,6 +32,10 @@ pub enum Measure {
     Elections,
     /// From the start of a server with an empty disk until it serves.
     CatchUp,
+    /// Those of the lost sessions that only Apache's Java client ends, since 3.9.3.
+    SessionsAbandoned,
+    /// From the expiry of a session until Curator reports `LOST`.
+    Overlap,
 }
 
 /// One quantity over the runs of a row.
@@ -126,6 +130,8 @@ impl Measure {
             Measure::Latency => "latency_us",
             Measure::Elections => "elections",
             Measure::CatchUp => "catch_up_us",
+            Measure::SessionsAbandoned => "sessions_abandoned",
+            Measure::Overlap => "overlap_us",
         }
     }
 
@@ -145,7 +151,9 @@ impl Measure {
             Measure::WriteWait => longest(|site| site.write_wait_us),
             Measure::ReadWait => longest(|site| site.read_wait_us),
             Measure::Disconnected => sum(|site| site.disconnected),
-            Measure::SessionsLost => sum(|site| site.sessions_lost),
+            Measure::SessionsLost => sum(|site| site.sessions_lost + site.sessions_abandoned),
+            Measure::SessionsAbandoned => sum(|site| site.sessions_abandoned),
+            Measure::Overlap => longest(|site| Some(site.overlap_us)),
             Measure::LocksLost => sum(|site| site.locks_lost),
             Measure::Latency => outcome.latency_us.unwrap_or(Figure::ENDLESS),
             Measure::Elections => outcome.elections.into(),

@@ -4,12 +4,16 @@ use super::options::Options;
 use super::role::{self, Mention};
 use super::situation::{RESTART_MS, RestartOrder, Situation};
 use crate::sim::deployment::{Deployment, Location};
+use crate::sim::load::seed_towards;
 use crate::sim::timed_fault::{FailureSpec, FaultSpec};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use zebu_protocol::collections::BTreeSet;
 use zebu_protocol::config::Ensemble;
 use zebu_protocol::id::ServerId;
+
+/// The number of seeds among which a bad order of servers is sought.
+const SEARCHED_SEEDS: u64 = 200;
 
 /// One run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,18 +23,37 @@ pub(super) struct PlannedRun {
     pub seed: u64,
 }
 
-/// The runs of one situation, with each of `leaders` equally often.
-pub(super) fn runs(situation: Situation, leaders: &[ServerId], options: Options) -> Vec<PlannedRun> {
+/// A server that leads at the beginning of a run, and the seed of its first run.
+pub(super) type Start = (ServerId, u64);
+
+/// Gives the first run of each leader the worst order of servers that it finds: the clients try that leader next.
+/// If it is silent, each of them waits there for a part of its session timeout.
+pub(super) fn starts(deployment: &Deployment, leaders: &[ServerId]) -> Vec<Start> {
+    let start = |(number, leader): (u64, &ServerId)| {
+        // The last three digits decide when the faults begin.
+        let seeds = (0..SEARCHED_SEEDS).map(|thousands| thousands * 1000 + number);
+        (*leader, seed_towards(deployment, *leader, seeds).unwrap_or(number))
+    };
+    (1..).zip(leaders).map(start).collect()
+}
+
+/// The leader and the seed of a situation's run with this index.
+pub(super) fn start_of(starts: &[Start], run: usize) -> Start {
+    starts.get(run).copied().unwrap_or((starts[run % starts.len()].0, run as u64 + 1))
+}
+
+/// The runs of one situation, with each leader equally often.
+pub(super) fn runs(situation: Situation, leaders: &[Start], options: Options) -> Vec<PlannedRun> {
     let (situation, count) = (Arc::new(situation), (options.seeds as usize).next_multiple_of(leaders.len()));
-    let run = |(seed, leader): (u64, &ServerId)| PlannedRun { situation: situation.clone(), leader: *leader, seed };
-    (1..).zip(leaders.iter().cycle().take(count)).map(run).collect()
+    let run = |(leader, seed)| PlannedRun { situation: situation.clone(), leader, seed };
+    (0..count).map(|index| start_of(leaders, index)).map(run).collect()
 }
 
 /// The runs of all situations. The healthy ones come first.
 pub(super) fn all(
     deployment: &Deployment,
     ensemble: &Ensemble,
-    leaders: &[ServerId],
+    leaders: &[Start],
     options: Options,
 ) -> Vec<PlannedRun> {
     let lasting = [of_servers, of_sites, of_links].map(|list| list(deployment, options)).concat();
@@ -55,13 +78,13 @@ pub(super) fn all(
 /// Of the pairs that differ only in equal servers, the first one stands for all.
 fn in_maintenance(
     deployment: &Deployment,
-    leaders: &[ServerId],
+    leaders: &[Start],
     singles: &[FaultSpec],
     options: Options,
 ) -> Vec<PlannedRun> {
     let mut seen: BTreeSet<(&str, Vec<Mention>)> = BTreeSet::new();
     let mut all = Vec::new();
-    for leader in leaders {
+    for start @ (leader, _) in leaders {
         // A stopped leader is a stopped follower under the next leader, unless the first leader is given.
         let ids = deployment.servers.iter().map(|server| server.id).filter(|id| id != leader || leaders.len() == 1);
         for stopped in ids.map(Location::Server) {
@@ -72,7 +95,7 @@ fn in_maintenance(
                 mentions.extend(role::mentions(deployment, *leader, [&Location::Server(*leader)].into_iter()));
 
                 if seen.insert((fault.what.name_and_numbers().0, mentions)) {
-                    all.extend(runs(situation, &[*leader], options));
+                    all.extend(runs(situation, &[*start], options));
                 }
             }
         }

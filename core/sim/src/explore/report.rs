@@ -4,10 +4,10 @@ use super::conclusion::Conclusion;
 use super::line::{self, Line};
 use super::options::Options;
 use super::outcomes::Outcomes;
+use super::plan::{self, Start};
 use super::released::{Case, Experiment, Row};
 use crate::sim::deployment::Deployment;
 use alloc::vec::Vec;
-use zebu_protocol::id::ServerId;
 
 /// What each failure does to a deployment.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,11 +21,11 @@ pub struct Report {
     pub(super) lines: Vec<Line>,
     by_role: Vec<Line>,
     /// They lead at the beginning of a line's runs, in turn. It is not empty.
-    pub(super) leaders: Vec<ServerId>,
+    pub(super) leaders: Vec<Start>,
 }
 
 impl Report {
-    pub(super) fn new(deployment: Deployment, options: Options, leaders: Vec<ServerId>, lines: Vec<Line>) -> Report {
+    pub(super) fn new(deployment: Deployment, options: Options, leaders: Vec<Start>, lines: Vec<Line>) -> Report {
         let (rows, by_role) = (lines.iter().filter_map(Row::of).collect(), line::by_role(&deployment, &lines));
         Report { deployment, options, rows, lines, by_role, leaders }
     }
@@ -51,7 +51,8 @@ impl Report {
 impl Report {
     /// One of the runs of a case.
     pub fn experiment(&self, case: &Case, run: usize) -> Experiment {
-        case.experiment(&self.deployment, self.leaders[run % self.leaders.len()], run as u64 + 1)
+        let (leader, seed) = plan::start_of(&self.leaders, run);
+        case.experiment(&self.deployment, leader, seed)
     }
 
     /// The [worst run](Row::worst_run) of a row.

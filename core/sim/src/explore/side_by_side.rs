@@ -15,7 +15,7 @@ pub struct SharedLine<'a> {
     pub sides: Vec<Option<&'a Line>>,
     /// The first of them.
     pub first: &'a Line,
-    /// What was measured with Apache's servers. A difference for one report counts for all.
+    /// What was measured with Apache's servers. A difference for one report counts for all; "same" needs all.
     pub apache: Apache,
     harm: [u64; 7],
 }
@@ -34,7 +34,7 @@ pub fn side_by_side<'a>(reports: &[&'a Report]) -> Vec<SharedLine<'a>> {
             let shared = &mut all[position];
             shared.sides[side] = Some(line);
             shared.harm = shared.harm.max(harm);
-            if matches!(apache, Apache::Differs(_)) {
+            if matches!(apache, Apache::Differs(_)) || shared.apache == Apache::Same {
                 shared.apache = apache;
             }
         }

@@ -123,7 +123,7 @@ fn every_case_can_run_with_observers_and_sites_without_servers() {
     deployment.sites.extend([("D", 1), ("E", 1), ("F", 0)].map(|(name, clients)| Site { name: name.into(), clients }));
     let longest = *Options::DELAYS_MS.end();
     let options = Options { slow_disk_ms: longest, maintenance: true, seeds: 1, ..Options::default() };
-    for run in plan::all(&deployment, &deployment.validate().unwrap(), &[ServerId(1)], options) {
+    for run in plan::all(&deployment, &deployment.validate().unwrap(), &[(ServerId(1), 1)], options) {
         assert!(run.situation.experiment(&deployment, run.leader, 1).world().is_ok(), "{run:?}");
     }
 }
@@ -276,4 +276,34 @@ fn clients_leave_a_read_only_server_for_one_that_takes_writes() {
         assert_eq!(line.outcomes().violation(), None, "{line}");
         assert_ne!(line.outcomes().figure(Measure::WriteWait).worst, Figure::ENDLESS, "{line}");
     }
+}
+
+#[test]
+fn the_first_run_of_each_leader_has_clients_that_try_it_next() {
+    let mut deployment = with_servers(3);
+    (deployment.load.session_ms, deployment.timeouts.max_session_ms) = (120_000, Some(120_000));
+    for (leader, seed) in plan::starts(&deployment, &[1, 2, 3].map(ServerId)) {
+        let dark = Situation::Single(FailureSpec::PowerOff(Location::Server(leader)).into());
+        let outcome = dark.experiment(&deployment, leader, seed).outcome().unwrap();
+        assert_eq!(outcome.outage_us / 10_000_000, 5, "syncLimit, and a third of the session timeout");
+    }
+}
+
+#[test]
+fn a_java_client_ends_its_session_only_if_no_server_accepts_it() {
+    let abandoned = |ids: &[i64], ms| {
+        let crashes = ids.iter().map(|id| FaultSpec::new(FailureSpec::Crash(server(*id)), 0, Some(ms)));
+        let outcome = [outcome_of(&with_servers(3), &Vec::from_iter(crashes))];
+        Outcomes(&outcome).figure(Measure::SessionsLost).worst
+    };
+    assert_eq!([abandoned(&[1, 2, 3], 20_000), abandoned(&[1, 2, 3], 30_000), abandoned(&[1, 2], 30_000)], [0, 6, 0]);
+}
+
+#[test]
+fn curator_reports_the_loss_long_after_the_expiry() {
+    let mut deployment = with_servers(3);
+    deployment.sites.push(Site { name: "B".into(), clients: 2 });
+    let outcome = outcome_of(&deployment, &[FailureSpec::CutOff(Location::Site("B".into())).into()]);
+    let [near, far] = outcome.sites() else { panic!("two sites") };
+    assert!(near.overlap_us == 0 && (3_000_000..13_000_000).contains(&far.overlap_us), "{far:?}");
 }

@@ -26,7 +26,7 @@ pub fn chart(t: &Texts, timeline: &Timeline) -> Option<Chart> {
         series.push(run.rate(("reads", Key::ChartReads), Tone::Good, |sample| sample.reads.into()));
     }
     if highest(run.samples(), |sample| sample.lost_locks.into()) > 0 {
-        series.push(run.count(("locks", Key::ChartLocks), Tone::Bad, |sample| sample.lost_locks.into()));
+        series.push(run.locks());
     }
     if highest(run.samples(), |sample| sample.connects.into()) >= MANY_CONNECTS {
         series.push(run.count(("connects", Key::ChartConnects), Tone::Neutral, |sample| sample.connects.into()));
@@ -72,10 +72,13 @@ impl Run<'_> {
     }
 
     fn latency(&self) -> Series {
-        let worst = |samples: &[Sample]| Some(highest(samples, |sample| sample.worst_latency_us)).filter(|us| *us > 0);
+        let worst = |samples: &[Sample]| Some(highest(samples, |sample| sample.worst_wait_us)).filter(|us| *us > 0);
+        // A wait that hasn't ended is in no sample.
+        let outages = self.measurements.into_iter().flat_map(Measurements::outages);
+        let longest = worst(self.samples()).max(outages.map(|(from, to)| to.0 - from.0).max());
         let writes = sum(self.samples(), |sample| sample.writes.into());
         let mean = sum(self.samples(), |sample| sample.total_latency_us).checked_div(writes);
-        let totals = [(Key::ChartLatencyWorst, worst(self.samples())), (Key::ChartLatencyMean, mean)]
+        let totals = [(Key::ChartLatencyWorst, longest), (Key::ChartLatencyMean, mean)]
             .map(|(key, us)| us.map(|us| self.t.fill(key, &[("time", &self.t.duration(us))])).unwrap_or_default());
 
         let value = |samples: &[Sample], _| Some(worst(samples)? as f64);
@@ -106,6 +109,15 @@ impl Run<'_> {
     fn sessions(&self) -> Series {
         let mut series = self.count(("expired", Key::ChartExpired), Tone::Bad, |sample| sample.expired_sessions.into());
         series.totals[1] = self.total(Key::ChartConnectsTotal, |sample| sample.connects.into());
+        series
+    }
+
+    fn locks(&self) -> Series {
+        let mut series = self.count(("locks", Key::ChartLocks), Tone::Bad, |sample| sample.lost_locks.into());
+        let overlap = highest(self.samples(), |sample| sample.worst_overlap_us);
+        if overlap > 0 {
+            series.totals[1] = self.t.fill(Key::ChartLocksOverlap, &[("time", &self.t.duration(overlap))]);
+        }
         series
     }
 

@@ -42,7 +42,7 @@ fn head(controls: &Controls<'_>, is_alone: bool) -> Html {
         controls.button("btn", texts.t(Key::DesignerSave), ExploreMessage::Save),
     ];
     parts.extend(is_alone.then(|| controls.button("btn", texts.t(Key::DesignerCompare), ExploreMessage::Compare)));
-    parts.push(controls.button("btn primary", texts.t(Key::DesignerRun), ExploreMessage::Run));
+    parts.push(controls.button("btn", texts.t(Key::DesignerRun), ExploreMessage::Run));
     parts.extend((!is_alone).then(|| controls.close_button(texts.t(Key::DesignerRemove), ExploreMessage::Remove)));
     block("design-row", parts)
 }

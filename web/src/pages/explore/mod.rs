@@ -30,7 +30,7 @@ use zebu_lab_model::action::{Action, Dialog};
 use zebu_lab_model::explore::designer::edit::{Edit, Piece};
 use zebu_lab_model::explore::designer::import::{File, Importer};
 use zebu_lab_model::explore::designer::refusal::Refusal;
-use zebu_lab_model::explore::questions::QUESTIONS;
+use zebu_lab_model::explore::questions::{self, QUESTIONS, WantedReport};
 use zebu_lab_model::route::deployments::MAX_DEPLOYMENTS;
 use zebu_lab_model::route::{Route, RouteError};
 use zebu_lab_model::texts::{self, Key, Lang, Texts};
@@ -103,8 +103,8 @@ impl Component for ExplorePage {
         let is_from_outside = browser::hash() != self.route().to_string();
         if is_from_outside {
             (self.cards, self.import, self.refusal) = Default::default();
-            self.follow_address();
             browser::scroll_to(".design-cards");
+            self.follow_address();
         }
         is_from_outside
     }
@@ -151,9 +151,11 @@ impl Component for ExplorePage {
                 <HeaderWithDialogs section={Section::Explore} title={texts.t(Key::DesignerTitle)}
                     is_classroom={self.is_classroom}/>
                 <main class={if count == 1 { "design-main is-single" } else { "design-main" }}>
-                    { block("design-cards", cards.collect()) }
-                    { block("design-reports", vec![html! { <Reports deployments={self.deployments.clone()}/> }]) }
-                    { question_list(texts, &QUESTIONS.each_ref()) }
+                    <div class="design-top">
+                        { block("design-cards", cards.collect()) }
+                        { question_list(texts, &QUESTIONS.each_ref()) }
+                    </div>
+                    <Reports deployments={self.deployments.clone()}/>
                 </main>
                 { self.overlay(ctx) }
             </div>
@@ -165,7 +167,13 @@ impl ExplorePage {
     fn follow_address(&mut self) {
         match browser::route() {
             Ok(Route::Explore(list)) if list.is_empty() => browser::redirect(&self.route()),
-            Ok(Route::Explore(list)) => self.show(list),
+            Ok(Route::Explore(list)) => {
+                self.show(list);
+                if let Some(wanted) = questions::wanted_report(&browser::hash()) {
+                    report::answer(&self.deployments, wanted == WantedReport::Maintenance);
+                    browser::redirect(&self.route());
+                }
+            }
             Err(RouteError::Explore(error)) => self.refusal = Some(error.into()),
             // Another page is about to open.
             Ok(_) | Err(RouteError::Part(_)) => {}

@@ -44,6 +44,27 @@ struct Memory {
     destination: Option<&'static str>,
 }
 
+impl Memory {
+    fn start(&mut self, deployments: &[Deployment]) {
+        self.jobs.start(deployments);
+        self.was_started = true;
+        self.expanded = 0;
+        self.opened.clear();
+        self.destination = Some(".report");
+    }
+}
+
+/// Begins the reports for a listed question, with the options that it assumes.
+pub fn answer(deployments: &[Deployment], has_maintenance: bool) {
+    let view = MEMORY.with_borrow_mut(|memory| {
+        memory.jobs.options = Options::default();
+        memory.jobs.options.maintenance = has_maintenance;
+        memory.start(deployments);
+        memory.view.clone()
+    });
+    view.inspect(|view| view.redraw.force_update());
+}
+
 #[derive(PartialEq, Properties)]
 pub struct ReportsProps {
     pub deployments: Rc<Vec<Deployment>>,
@@ -115,14 +136,16 @@ impl View {
         let status = memory.jobs.status(&self.deployments);
         let is_running = matches!(status, Status::Running(_));
         html! {
-            <section class="report" data-started={memory.was_started.to_string()} aria-label={self.texts.t(Key::ReportName)}>
+            <>
                 <div class="report-controls">
                     { self.button(is_running) }
                     { self.options(memory.jobs.options, is_running) }
                 </div>
-                { self.result(memory, &status) }
-                <p class="quiet small">{ self.texts.t(Key::ReportNotModelled) }</p>
-            </section>
+                <section class="report" data-started={memory.was_started.to_string()} aria-label={self.texts.t(Key::ReportName)}>
+                    { self.result(memory, &status) }
+                    <p class="report-notes">{ self.texts.t(Key::ReportNotModelled) }</p>
+                </section>
+            </>
         }
     }
 
@@ -131,11 +154,7 @@ impl View {
         let deployments = self.deployments.clone();
         let onclick = self.on(move |memory, event: MouseEvent| {
             if !is_running {
-                memory.jobs.start(&deployments);
-                memory.was_started = true;
-                memory.expanded = 0;
-                memory.opened.clear();
-                memory.destination = Some(".report");
+                memory.start(&deployments);
             } else if event.detail() < 2 {
                 // The second half of a double click doesn't cancel.
                 memory.jobs.cancel();
@@ -166,15 +185,19 @@ impl View {
             "single"
         };
 
+        let which = choices.iter().find(|(name, _): &&(String, String)| name == choice).map(|(_, text)| text.clone());
         html! {
-            <fieldset disabled={is_running}>
-                <select aria-label={self.texts.t(Key::ReportOptionWhich)} {onchange}>{ options(choices.into(), choice) }</select>
-                { self.number(Key::ReportOptionPauseMs, chosen, |all| &mut all.pause_ms) }
-                { self.number(Key::ReportOptionSlowDiskMs, chosen, |all| &mut all.slow_disk_ms) }
-                { self.number(Key::ReportOptionSlowNetworkMs, chosen, |all| &mut all.slow_network_ms) }
-                { self.number(Key::ReportOptionLossPercent, chosen, |all| &mut all.loss_percent) }
-                { self.number(Key::ReportOptionSeeds, chosen, |all| &mut all.seeds) }
-            </fieldset>
+            <details>
+                <summary>{ self.texts.fill(Key::ReportOptions, &[("which", &which.unwrap_or_default())]) }</summary>
+                <fieldset disabled={is_running}>
+                    <select aria-label={self.texts.t(Key::ReportOptionWhich)} {onchange}>{ options(choices.into(), choice) }</select>
+                    { self.number(Key::ReportOptionPauseMs, chosen, |all| &mut all.pause_ms) }
+                    { self.number(Key::ReportOptionSlowDiskMs, chosen, |all| &mut all.slow_disk_ms) }
+                    { self.number(Key::ReportOptionSlowNetworkMs, chosen, |all| &mut all.slow_network_ms) }
+                    { self.number(Key::ReportOptionLossPercent, chosen, |all| &mut all.loss_percent) }
+                    { self.number(Key::ReportOptionSeeds, chosen, |all| &mut all.seeds) }
+                </fieldset>
+            </details>
         }
     }
 

@@ -1,23 +1,24 @@
 //! The findings and the table of finished reports.
 
 use yew::prelude::*;
-use zebu_core::explore::{Finding, Line, Report, SharedLine, side_by_side};
+use zebu_core::explore::{Apache, Difference, Finding, Line, Report, SharedLine, side_by_side};
 use zebu_lab_model::explore::report::cells::{self, Cell, MEASURES};
+use zebu_lab_model::explore::report::folding::{Folded, fold};
 use zebu_lab_model::explore::report::wording;
 use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::{Key, Texts, deployments};
 
 const COLUMNS: usize = MEASURES.len() + 1;
 
-/// The lines that are shown at first, and how many each click adds.
-const FIRST_LINES: usize = 40;
+/// The most rows of a folded table, and how many lines each click shows.
+const FOLDED_ROWS: usize = 40;
 const MORE_LINES: usize = 100;
 
 /// Reports side by side.
 pub struct Table<'a> {
     pub texts: &'a Texts,
     pub reports: &'a [&'a Report],
-    /// How often more lines were asked for.
+    /// How often more lines were asked for. Until then, the table is folded.
     pub expanded: usize,
     /// The name of the line whose run was opened last.
     pub opened: &'a str,
@@ -27,14 +28,33 @@ pub struct Table<'a> {
 
 impl Table<'_> {
     pub fn view(&self) -> Html {
+        let lines = side_by_side(self.reports);
+        let mut shown = match self.expanded {
+            0 => fold(&lines),
+            _ => Folded { rows: lines.iter().map(|line| vec![line]).collect(), harmless: Vec::new() },
+        };
+        shown.rows.truncate(FOLDED_ROWS.max(MORE_LINES * self.expanded));
+
+        let sides = self.reports.len().to_string();
+        let marks = Vec::from_iter(shown.rows.iter().map(|row| row[0].apache));
         html! {
             <>
                 <div class="report-conclusions">{ self.each_side(&|_, report| self.findings(report)) }</div>
-                <p class="report-holds-for">{ self.texts.t(Key::ReportHoldsFor) }</p>
-                <table class="report-table" data-sides={self.reports.len().to_string()}>{ self.head() }{ self.body() }</table>
-                <p class="quiet">{ self.texts.t(Key::ReportHowToRead) }</p>
+                <div class="report-frame" data-sides={sides.clone()}>
+                    <table class="report-table" data-sides={sides}>{ self.head() }{ self.body(&shown, &marks, lines.len()) }</table>
+                </div>
+                { self.notes(&marks) }
             </>
         }
+    }
+
+    fn notes(&self, marks: &[Apache]) -> Html {
+        let t = self.texts;
+        let mut notes =
+            Vec::from_iter(marks.contains(&Apache::Same).then(|| format!("= {}", t.t(Key::ReportApacheSame))));
+        notes.extend((1..).zip(differences(marks)).map(|(n, how)| format!("≠{n} {}", wording::difference(t, how))));
+        notes.extend([Key::ReportHoldsFor, Key::ReportHowToRead, Key::ReportNoteClients].map(|key| t.t(key)));
+        html! { <ul class="report-notes">{ for notes.into_iter().map(|note| html! { <li>{ note }</li> }) }</ul> }
     }
 
     fn each_side(&self, view: &dyn Fn(usize, &Report) -> Html) -> Html {
@@ -80,24 +100,29 @@ impl Table<'_> {
         html! { <thead><tr class="report-names"><td/>{ names }</tr><tr><td/>{ columns }</tr></thead> }
     }
 
-    fn body(&self) -> Html {
-        let (lines, shown) = (side_by_side(self.reports), FIRST_LINES + MORE_LINES * self.expanded);
-        let more = lines.len().saturating_sub(shown).min(MORE_LINES);
+    fn body(&self, Folded { rows, harmless }: &Folded<'_>, marks: &[Apache], all: usize) -> Html {
+        let (t, width) = (self.texts, (1 + COLUMNS * self.reports.len()).to_string());
+        let more = match self.expanded {
+            0 if all <= MORE_LINES => t.fill(Key::ReportUnfold, &[("n", &all)]),
+            _ => t.fill(Key::ReportMore, &[("n", &(all - rows.len()).min(MORE_LINES))]),
+        };
         html! {
             <tbody>
-                { for lines.iter().take(shown).map(|line| self.line(line)) }
-                if more > 0 {
-                    <tr><td class="report-more" colspan={(1 + COLUMNS * self.reports.len()).to_string()}>
-                        <button type="button" class="btn ghost" onclick={self.expand.clone()}>
-                            { self.texts.fill(Key::ReportMore, &[("n", &more)]) }
-                        </button>
+                { for rows.iter().map(|row| self.row(row[0], &row[1..], marks)) }
+                if all > rows.len() {
+                    <tr><td class="report-more" colspan={width}>
+                        if !harmless.is_empty() {
+                            <p>{ t.fill(Key::ReportHarmless, &[("n", &harmless.len())]) }</p>
+                            <small>{ wording::names(t, harmless) }</small>
+                        }
+                        <button type="button" class="btn" onclick={self.expand.clone()}>{ more }</button>
                     </td></tr>
                 }
             </tbody>
         }
     }
 
-    fn line(&self, shared: &SharedLine<'_>) -> Html {
+    fn row(&self, shared: &SharedLine<'_>, alike: &[&SharedLine<'_>], marks: &[Apache]) -> Html {
         let first = self.reports.iter().zip(&shared.sides).find_map(|(report, line)| Some((report, (*line)?)));
         let link = first.map(|(report, line)| address(report, line, line.outcomes().worst_run()));
         let cells = self.each_side(&|side, report| match shared.sides[side] {
@@ -110,8 +135,12 @@ impl Table<'_> {
         html! {
             <tr class="report-line" aria-current={current} onclick={(self.open)(name.clone())}>
                 <th scope="row">
-                    <a href={link} tabindex="-1">{ name }</a>
-                    <small data-apache={shared.apache.name()}>{ wording::apache(self.texts, shared.apache) }</small>
+                    <a href={link} tabindex="-1">
+                        { name }<sup data-apache={shared.apache.name()}>{ mark(shared.apache, marks) }</sup>
+                    </a>
+                    if !alike.is_empty() {
+                        <small>{ self.texts.fill(Key::ReportAlike, &[("list", &wording::names(self.texts, alike))]) }</small>
+                    }
                 </th>
                 { cells }
             </tr>
@@ -126,6 +155,19 @@ impl Table<'_> {
             cell(own, side, link, cells[..index].iter().all(|earlier| earlier.run != own.run))
         };
         cells.iter().enumerate().map(view).collect()
+    }
+}
+
+fn differences(marks: &[Apache]) -> impl Iterator<Item = Difference> {
+    marks.iter().filter_map(|mark| if let Apache::Differs(how) = mark { Some(*how) } else { None })
+}
+
+/// The sign that leads to a footnote about Apache.
+fn mark(own: Apache, all: &[Apache]) -> String {
+    match differences(all).position(|how| own == Apache::Differs(how)) {
+        Some(index) => format!("≠{}", index + 1),
+        None if own == Apache::Same => "=".into(),
+        None => String::new(),
     }
 }
 

@@ -61,6 +61,7 @@ impl Clients {
         }
         let mut out = Vec::new();
         actor.client.on_connected(now, &mut out);
+        self.on_heard(cx, id);
         self.carry_out(cx, net, processes, id, out);
     }
 
@@ -84,6 +85,7 @@ impl Clients {
                     cx.checks.on_client_error(id, &error);
                     out.push(ClientOutput::Reconnect);
                 }
+                self.on_heard(cx, id);
                 self.carry_out(cx, net, processes, id, out);
             }
             Payload::Fin => {

@@ -19,6 +19,14 @@ pub struct SiteOutcome {
     /// The clients that would have given up their locks with Curator: their session has expired, or they had no
     /// connection for a session timeout.
     pub locks_lost: u32,
+    /// The other sessions that Apache's Java client ends by itself since 3.9.3: no server has accepted a connection for
+    /// 4/3 of the session timeout.
+    #[serde(default)]
+    pub sessions_abandoned: u32,
+    /// The longest time from the expiry of a session until Curator reports `LOST`. Another client may have its locks
+    /// meanwhile.
+    #[serde(default)]
+    pub overlap_us: u64,
 }
 
 /// What one client has experienced.
@@ -27,11 +35,16 @@ pub(in crate::sim) struct Experience {
     pub site: usize,
     pub writes: Wait,
     pub reads: Wait,
-    pub sessions_lost: u32,
+    sessions_lost: u32,
     was_disconnected: bool,
     /// Since when it has no connection, unless it has given up its locks already.
     in_doubt_since: Option<Instant>,
     has_lost_locks: bool,
+    /// When a server has last accepted its connection or sent it something.
+    heard: Option<Instant>,
+    has_abandoned_session: bool,
+    /// From the expiry of its session until it gives up its locks.
+    overlap: Wait,
 }
 
 /// From when a request was due until one of its kind was answered.
@@ -46,8 +59,11 @@ impl Wait {
         self.since.get_or_insert(now);
     }
 
-    pub fn end(&mut self, now: Instant) {
-        self.longest = self.longest.max(self.since.take().map_or(Duration::ZERO, |since| now.since(since)));
+    /// Returns its length.
+    pub fn end(&mut self, now: Instant) -> Duration {
+        let length = self.since.take().map_or(Duration::ZERO, |since| now.since(since));
+        self.longest = self.longest.max(length);
+        length
     }
 
     pub fn is_open(&self) -> bool {
@@ -69,15 +85,34 @@ impl Experience {
         self.in_doubt_since.get_or_insert(now);
     }
 
-    /// Returns whether Curator reports `LOST` now.
-    pub fn on_time(&mut self, now: Instant, session_timeout: Duration) -> bool {
-        self.in_doubt_since.is_some_and(|since| now.since(since) > session_timeout) && self.on_expired()
+    pub fn on_heard(&mut self, now: Instant) {
+        self.heard = Some(now);
     }
 
     /// Returns whether Curator reports `LOST` now.
-    pub fn on_expired(&mut self) -> bool {
+    pub fn on_time(&mut self, now: Instant, session_timeout: Duration) -> bool {
+        self.has_abandoned_session |= self.heard.is_some_and(|heard| now.since(heard) > session_timeout * 4 / 3);
+        self.in_doubt_since.is_some_and(|since| now.since(since) > session_timeout) && self.on_expired(now)
+    }
+
+    /// The ensemble has expired its session. The client may not know that yet.
+    pub fn on_session_lost(&mut self, now: Instant) {
+        self.sessions_lost += 1;
+        if self.in_doubt_since.is_some() {
+            self.overlap.begin(now);
+        }
+    }
+
+    /// Returns whether Curator reports `LOST` now.
+    pub fn on_expired(&mut self, now: Instant) -> bool {
         self.has_lost_locks = true;
+        self.overlap.end(now);
         self.in_doubt_since.take().is_some()
+    }
+
+    /// The longest time in which it held on to its locks after its session had expired.
+    pub fn longest_overlap(&self) -> Duration {
+        self.overlap.longest
     }
 
     pub fn on_connected(&mut self) {
@@ -87,8 +122,15 @@ impl Experience {
 
 impl SiteOutcome {
     /// That of a site without clients.
-    pub(crate) const UNHARMED: SiteOutcome =
-        SiteOutcome { write_wait_us: Some(0), read_wait_us: Some(0), disconnected: 0, sessions_lost: 0, locks_lost: 0 };
+    pub(crate) const UNHARMED: SiteOutcome = SiteOutcome {
+        write_wait_us: Some(0),
+        read_wait_us: Some(0),
+        disconnected: 0,
+        sessions_lost: 0,
+        locks_lost: 0,
+        sessions_abandoned: 0,
+        overlap_us: 0,
+    };
 
     /// A wait that began before `hopeless_before` counts as endless.
     pub(in crate::sim) fn add(&mut self, client: &Experience, hopeless_before: Instant) {
@@ -98,5 +140,7 @@ impl SiteOutcome {
         self.disconnected += u32::from(client.was_disconnected);
         self.sessions_lost += client.sessions_lost;
         self.locks_lost += u32::from(client.has_lost_locks);
+        self.sessions_abandoned += u32::from(client.has_abandoned_session && client.sessions_lost == 0);
+        self.overlap_us = self.overlap_us.max(client.overlap.longest.as_micros() as u64);
     }
 }

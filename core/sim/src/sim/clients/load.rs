@@ -235,9 +235,7 @@ impl Clients {
         if !cx.options.edition.pins_load() || !cx.options.is_load(Place::Client(id)) {
             return None;
         }
-        let order = Rng::new(cx.options.spec.seed).fork(id.0.into());
-        let rank = |server: ServerId| order.fork(server.0.cast_unsigned()).next_u64();
-        processes.ids().min_by_key(|other| rank(*other).wrapping_sub(rank(server)).wrapping_sub(1))
+        next_server(cx.options.spec.seed, id, server, processes.ids())
     }
 
     fn load_session(&self, cx: &Context) -> Client {
@@ -336,11 +334,16 @@ impl Clients {
             }
             ClientEvent::Disconnected => self.note(cx, id, Experience::on_disconnected),
             ClientEvent::Over(_) => {
-                self.note_locks(cx, id, |client, _| client.on_expired());
+                self.note_locks(cx, id, Experience::on_expired);
                 self.renew_load_session(cx, net, id);
             }
             ClientEvent::Auth { .. } | ClientEvent::Watch { .. } => {}
         }
+    }
+
+    /// A server has accepted a client's connection, or has sent it something.
+    pub(super) fn on_heard(&mut self, cx: &Context, id: ClientId) {
+        self.note(cx, id, Experience::on_heard);
     }
 
     fn note<T: Default>(
@@ -355,7 +358,8 @@ impl Clients {
 
     fn note_locks(&mut self, cx: &Context, id: ClientId, loses_them: impl FnOnce(&mut Experience, Instant) -> bool) {
         if self.note(cx, id, loses_them) {
-            self.measure(cx, |measurements, now| measurements.at(now).lost_locks += 1);
+            let overlap = self.note(cx, id, |client, _| client.longest_overlap());
+            self.measure(cx, |measurements, now| measurements.on_lost_locks(now, overlap));
         }
     }
 
@@ -401,8 +405,8 @@ impl Clients {
             // These errors are committed like any write. Somebody else has created or deleted the znode.
             None | Some(ZkError::NodeExists | ZkError::NoNode | ZkError::NoAuth) => {
                 load.has_znode = error != Some(ZkError::NoNode);
-                self.note(cx, request.0, |client, now| client.writes.end(now));
-                self.measure(cx, |measurements, now| measurements.on_write(now, sent));
+                let waited = self.note(cx, request.0, |client, now| client.writes.end(now));
+                self.measure(cx, |measurements, now| measurements.on_write(now, sent, waited));
             }
             Some(_) => self.measure(cx, |measurements, now| measurements.at(now).failed_writes += 1),
         }
@@ -448,7 +452,7 @@ impl Clients {
         for (header, _) in headers.filter(|(header, kind)| header.cxid == 0 && *kind == OpCode::CloseSession.code()) {
             expired += 1;
             if let Some(client) = load.sessions.remove(&header.session).and_then(|id| load.experience(id)) {
-                client.sessions_lost += 1;
+                client.on_session_lost(cx.now);
             }
         }
         self.measure(cx, |measurements, now| measurements.at(now).expired_sessions += expired);
@@ -471,6 +475,21 @@ impl Clients {
     pub fn transfer_time(&self, cx: &Context) -> Duration {
         self.measurements().and(cx.options.deployment()).map_or(Duration::ZERO, Deployment::transfer_time)
     }
+}
+
+fn next_server(seed: u64, id: ClientId, after: ServerId, all: impl Iterator<Item = ServerId>) -> Option<ServerId> {
+    let order = Rng::new(seed).fork(id.0.into());
+    let rank = |server: ServerId| order.fork(server.0.cast_unsigned()).next_u64();
+    all.min_by_key(|other| rank(*other).wrapping_sub(rank(after)).wrapping_sub(1))
+}
+
+/// Of these seeds, the first with which the most clients try `server` next when they lose their first server.
+pub(crate) fn seed_towards(deployment: &Deployment, server: ServerId, seeds: impl Iterator<Item = u64>) -> Option<u64> {
+    let (homes, ids) = (first_homes(deployment), || deployment.servers.iter().map(|one| one.id));
+    seeds.min_by_key(|seed| {
+        let clients = (FIRST_LOAD_CLIENT..).map(ClientId).zip(&homes);
+        clients.filter(|(id, (_, home))| next_server(*seed, *id, *home, ids()) != Some(server)).count()
+    })
 }
 
 fn is_read(request: &Request) -> bool {

@@ -18,6 +18,8 @@ pub struct Sample {
     pub total_latency_us: u64,
     /// The highest of them.
     pub worst_latency_us: u64,
+    /// The longest time from when a client's write was due until it had one confirmed.
+    pub worst_wait_us: u64,
     /// Reads that were answered.
     pub reads: u32,
     /// Sessions that were opened or resumed.
@@ -26,6 +28,8 @@ pub struct Sample {
     pub expired_sessions: u32,
     /// Clients that would have given up their locks with Curator.
     pub lost_locks: u32,
+    /// The longest time that one of them held on to its locks after its session had expired.
+    pub worst_overlap_us: u64,
     /// Leaders that began to serve.
     pub elections: u32,
     /// The time without a leader that runs and reaches a quorum, microseconds.
@@ -158,8 +162,15 @@ impl Measurements {
         }
     }
 
-    pub(in crate::sim) fn on_write(&mut self, now: Instant, sent: Instant) {
+    pub(in crate::sim) fn on_lost_locks(&mut self, now: Instant, overlap: Duration) {
         let sample = self.at(now);
+        sample.lost_locks += 1;
+        sample.worst_overlap_us = sample.worst_overlap_us.max(overlap.as_micros() as u64);
+    }
+
+    pub(in crate::sim) fn on_write(&mut self, now: Instant, sent: Instant, waited: Duration) {
+        let sample = self.at(now);
+        sample.worst_wait_us = sample.worst_wait_us.max(waited.as_micros() as u64).max(now.0 - sent.0);
         sample.writes += 1;
         sample.total_latency_us += now.0 - sent.0;
         sample.worst_latency_us = sample.worst_latency_us.max(now.0 - sent.0);

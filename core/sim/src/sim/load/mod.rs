@@ -4,6 +4,7 @@ mod obstacle;
 mod routes;
 
 pub use super::clients::experience::SiteOutcome;
+pub(crate) use super::clients::load::seed_towards;
 pub use super::clients::load::{LOAD_ZNODE, SiteClients};
 pub use super::clients::measurements::{Measurements, Sample};
 pub use obstacle::Obstacle;

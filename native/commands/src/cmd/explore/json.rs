@@ -48,6 +48,8 @@ fn of_line(deployment: &Deployment, line: &Line, lab: &str) -> Value {
         "latency_us": figure(Measure::Latency),
         "disconnected": figure(Measure::Disconnected),
         "sessions_lost": figure(Measure::SessionsLost),
+        "sessions_abandoned": figure(Measure::SessionsAbandoned),
+        "overlap_us": figure(Measure::Overlap),
         "locks_lost": figure(Measure::LocksLost),
         "elections": figure(Measure::Elections),
         "apache": apache.name(),

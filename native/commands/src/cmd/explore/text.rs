@@ -10,14 +10,16 @@ use zebu_core::sim::deployment::{DeployedServer, Deployment, RoundTrip};
 
 const COLUMNS: usize = 7;
 const HEADINGS: [[&str; COLUMNS]; 2] = [
-    ["Takes", "Without", "Longest", "Discon-", "Sessions", "Locks", "Write"],
-    ["writes", "writes", "wait", "nected", "expired", "lost", "latency"],
+    ["Takes", "Without", "Longest", "Latches", "Sessions", "Curator", "Write"],
+    ["writes", "writes", "wait", "step down", "lost", "LOST", "latency"],
 ];
 
-const LEGEND: [&str; 3] = [
-    "Each figure is the worst of all runs. The longest wait is that of one client for a write.",
-    "Locks lost: the clients that Curator would tell LOST. A LeaderLatch already steps down when it is disconnected.",
-    "Apache 3.8 and 3.9: the same was measured with this kind of failure, it differs, or it was not compared.",
+const LEGEND: [&str; 5] = [
+    "Each figure is the worst of its runs, and no upper bound. The longest wait is that of one client for a write.",
+    "Latches step down: the clients that lose their connection. Curator reports SUSPENDED to them.",
+    "Sessions lost: expired, or ended by a Java client since 3.9.3 after 4/3 of the timeout without any server.",
+    "Curator LOST: the session has expired, or the client had no connection for a session timeout.",
+    "Apache: what 3.8 and 3.9 did in this very deployment and failure. Most were not compared.",
 ];
 
 /// With pairs, there can be thousands of unmet requirements.
@@ -173,7 +175,9 @@ fn of_site(deployment: &Deployment, line: &Line, site: usize) -> Option<String> 
 
     let name = &deployment.sites[site].name;
     (worst(Measure::Disconnected) > 0).then(|| {
-        format!("site {name}: writes wait {writes}{reads}; {disconnected} disconnected, {expired} expired, {locks} lost locks")
+        format!(
+            "site {name}: writes wait {writes}{reads}; {disconnected} step down, {expired} lose sessions, {locks} LOST"
+        )
     })
 }
 
@@ -200,7 +204,7 @@ fn shown(measure: Measure, value: u64) -> String {
 }
 
 fn columns([writes, outage, wait, disconnected, sessions, locks, latency]: [String; COLUMNS]) -> String {
-    format!("{writes:6} {outage:>7} {wait:>7} {disconnected:>7} {sessions:>8} {locks:>5} {latency:>7} | ")
+    format!("{writes:6} {outage:>7} {wait:>7} {disconnected:>9} {sessions:>8} {locks:>7} {latency:>7} | ")
 }
 
 fn result(title: &str, assessment: &Assessment, lab: &str) -> Vec<String> {

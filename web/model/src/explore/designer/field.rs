@@ -180,13 +180,20 @@ fn set_groups(deployment: &mut Deployment, choice: &str) {
     }
 }
 
-/// The server's own round trips hold only for its old site.
+/// The server takes its share of the clients with it. Its own round trips hold only for its old site.
 pub fn move_server(deployment: &mut Deployment, index: usize, site: &str) {
-    let server = &mut deployment.servers[index];
-    if server.site != site {
-        server.site = site.into();
-        deployment.round_trips.retain(|trip| !trip.between.contains(&Location::Server(server.id)));
+    let (id, old) = (deployment.servers[index].id, deployment.servers[index].site.clone());
+    if old == site {
+        return;
     }
+
+    if let (Some(from), Some(to)) = (deployment.site_index(&old), deployment.site_index(site)) {
+        let share = deployment.sites[from].clients / deployment.servers_in(&old).count() as u32;
+        deployment.sites[from].clients -= share;
+        deployment.sites[to].clients += share;
+    }
+    deployment.servers[index].site = site.into();
+    deployment.round_trips.retain(|trip| !trip.between.contains(&Location::Server(id)));
 }
 
 fn renumber(deployment: &mut Deployment, index: usize, new: ServerId) {

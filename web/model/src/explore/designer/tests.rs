@@ -111,3 +111,12 @@ fn saved_deployments_and_scenarios_are_read() {
     assert_eq!(read(r#"{"steps":[]}"#), Err(Refusal::NoDeployment));
     assert!(matches!(read(&saved[..40]), Err(Refusal::Json(_))));
 }
+
+#[test]
+fn a_server_takes_its_share_of_the_clients_with_it() {
+    let mut deployment = Preset::OneSite.deployment();
+    for edit in [Edit::AddSite, Edit::Move(Piece::Server(1), 1), Edit::AddSite, Edit::Move(Piece::Server(2), 2)] {
+        deployment = edit.applied_to(&deployment).unwrap();
+    }
+    assert_eq!(Vec::from_iter(deployment.sites.iter().map(|site| site.clients)), [2, 2, 2]);
+}

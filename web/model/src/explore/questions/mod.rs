@@ -27,9 +27,30 @@ pub struct Question {
 
 /// What a link opens.
 pub enum Setup {
-    Comparison(Vec<Deployment>),
+    Comparison(Vec<Deployment>, WantedReport),
     Run(Box<ExperimentSpec>),
     Lesson(&'static str),
+}
+
+/// The report that a link starts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WantedReport {
+    Single,
+    Maintenance,
+}
+
+impl WantedReport {
+    fn query(self) -> &'static str {
+        match self {
+            WantedReport::Single => "?report",
+            WantedReport::Maintenance => "?report=maintenance",
+        }
+    }
+}
+
+/// The report that an address of Explore starts.
+pub fn wanted_report(address: &str) -> Option<WantedReport> {
+    [WantedReport::Single, WantedReport::Maintenance].into_iter().find(|wanted| address.ends_with(wanted.query()))
 }
 
 pub static QUESTIONS: [Question; 14] = [
@@ -128,7 +149,7 @@ const LEADER: Location = Location::Server(ServerId(3));
 impl Setup {
     pub fn address(&self) -> String {
         match self {
-            Setup::Comparison(both) => Route::Explore(both.to_vec()).to_string(),
+            Setup::Comparison(both, wanted) => Route::Explore(both.to_vec()).to_string() + wanted.query(),
             Setup::Run(run) => Route::experiment((**run).clone()).to_string(),
             Setup::Lesson(name) => Route::lesson(name, None).to_string(),
         }
@@ -155,13 +176,13 @@ fn index() -> Index {
 fn three_or_five() -> Vec<Setup> {
     let mut five = named(Preset::OneSite, "5");
     five.servers.extend([4, 5].map(|id| DeployedServer::new(ServerId(id), format!("zk{id}"), "A".into())));
-    vec![Setup::Comparison(vec![named(Preset::OneSite, "3"), five])]
+    vec![Setup::Comparison(vec![named(Preset::OneSite, "3"), five], WantedReport::Maintenance)]
 }
 
 fn much_data() -> Vec<Setup> {
     let mut deployment = named(Preset::OneSite, "500 MB, 100 Mbit/s");
     (deployment.data_mb, deployment.bandwidth_mbit) = (500, 100);
-    vec![Setup::Comparison(vec![deployment])]
+    vec![Setup::Comparison(vec![deployment], WantedReport::Single)]
 }
 
 fn read_only() -> Vec<Setup> {
@@ -171,7 +192,7 @@ fn read_only() -> Vec<Setup> {
 }
 
 fn placement() -> Vec<Setup> {
-    vec![Setup::Comparison(vec![Preset::TwoSites.deployment(), Preset::TieBreaker.deployment()])]
+    vec![Setup::Comparison(vec![Preset::TwoSites.deployment(), Preset::TieBreaker.deployment()], WantedReport::Single)]
 }
 
 fn one_way() -> Vec<Setup> {
@@ -196,7 +217,7 @@ fn timeouts() -> Vec<Setup> {
         (deployment.timeouts.tick_ms, deployment.load.session_ms) = (tick_ms, session_ms);
         deployment
     };
-    vec![Setup::Comparison(vec![distant(2000, 18_000), distant(500, 10_000)])]
+    vec![Setup::Comparison(vec![distant(2000, 18_000), distant(500, 10_000)], WantedReport::Single)]
 }
 
 fn rolling_restart(order: [i64; 3]) -> Setup {
@@ -213,7 +234,7 @@ fn weights() -> Setup {
 
     let mut weighted = equal.clone();
     (weighted.name, weighted.servers[0].weight) = ("2 + 2, weight.1=2".into(), Some(2));
-    Setup::Comparison(vec![equal, weighted])
+    Setup::Comparison(vec![equal, weighted], WantedReport::Single)
 }
 
 /// Three sites of three servers lose one site, and a server in each of the others.

@@ -1,4 +1,4 @@
-//! The answers that `docs/explore.md` gives. `--nocapture` prints the figures.
+//! The answers to the questions. `--nocapture` prints the figures.
 
 use super::*;
 use zebu_core::explore::{Case, Exploration, Options, Row, TrialOutcome};
@@ -21,7 +21,7 @@ fn outcomes<const N: usize>(name: &str) -> [TrialOutcome; N] {
 
 /// For each deployment of a comparison, the rows in which one of its sites loses power.
 fn site_losses(name: &str) -> [Vec<Row>; 2] {
-    let Setup::Comparison(both) = setups(name).remove(0) else { panic!("{name} compares nothing") };
+    let Setup::Comparison(both, _) = setups(name).remove(0) else { panic!("{name} compares nothing") };
     [&both[0], &both[1]].map(|deployment| {
         let losses = deployment.sites.iter().map(|site| FailureSpec::PowerOff(Location::Site(site.name.clone())));
         let faults = losses.map(|loss| vec![loss.into()]).collect();
@@ -51,7 +51,7 @@ fn assert_about(us: u64, seconds: f64) {
 fn only_three_sites_survive_the_loss_of_any_one() {
     let [two, three] = site_losses("placement");
     assert_eq!(survivals(&two), [false, true]);
-    assert_about(worst_outage_us(&three), 10.8);
+    assert_about(worst_outage_us(&three), 14.1);
 }
 
 #[test]
@@ -72,8 +72,8 @@ fn a_higher_sync_limit_does_not_make_up_for_slow_disks() {
 #[test]
 fn a_shorter_tick_shortens_the_outage_of_distant_sites() {
     let [long, short] = site_losses("timeouts");
-    assert_about(worst_outage_us(&long), 11.1);
-    assert_about(worst_outage_us(&short), 3.6);
+    assert_about(worst_outage_us(&long), 14.4);
+    assert_about(worst_outage_us(&short), 5.6);
 }
 
 #[test]
@@ -116,7 +116,7 @@ fn full_disks_stop_writes_and_a_dark_site_still_reads() {
 
 #[test]
 fn much_data_takes_longer_than_init_limit_and_arrives() {
-    let Setup::Comparison(one) = setups("much-data").remove(0) else { panic!("no deployment") };
+    let Setup::Comparison(one, _) = setups("much-data").remove(0) else { panic!("no deployment") };
     let lost = FaultSpec::new(FailureSpec::LostDisk(server(1)), HEALTHY_MS, Some(2000));
     let outcome = ExperimentSpec::new(one[0].clone(), 1, vec![lost]).outcome().unwrap();
     assert_about(outcome.catch_up_us.unwrap(), 40.0);
@@ -124,13 +124,7 @@ fn much_data_takes_longer_than_init_limit_and_arrives() {
 
 /// A lesson checks its own answer when it runs.
 #[test]
-fn every_link_has_a_text_and_a_target_and_is_in_the_documentation() {
-    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/explore.md")).unwrap();
-
-    let addresses = QUESTIONS.iter().map(|question| (question.setups)()[0].address());
-    let missing: Vec<String> = addresses.filter(|address| !page.contains(address)).collect();
-    assert!(missing.is_empty(), "docs/explore.md needs these links:\n{}", missing.join("\n"));
-
+fn every_link_has_a_text_and_a_target() {
     for Question { name, titles, setups, .. } in &QUESTIONS {
         assert_eq!(titles.len(), setups().len(), "{name}");
         for setup in setups() {

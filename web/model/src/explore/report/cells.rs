@@ -1,6 +1,6 @@
 //! The figures of one line of a report, as the cells of a table.
 
-use super::wording;
+use super::wording::{self, shown};
 use crate::texts::{Key, Texts};
 use zebu_core::explore::{Figure, Line, Measure};
 use zebu_core::sim::deployment::Deployment;
@@ -64,6 +64,10 @@ fn figure(texts: &Texts, deployment: &Deployment, line: &Line, measure: Measure)
         details.push(texts.fill(Key::ReportReads, &[("time", &reads)]));
         details.extend(by_site(texts, deployment, line, Measure::ReadWait));
     }
+    let abandoned = line.outcomes().figure(Measure::SessionsAbandoned).worst;
+    if measure == Measure::SessionsLost && abandoned > 0 {
+        details.push(texts.fill(Key::ReportAbandoned, &[("n", &abandoned)]));
+    }
 
     let tone = match worst {
         0 => "none",
@@ -86,13 +90,4 @@ fn by_site(texts: &Texts, deployment: &Deployment, line: &Line, measure: Measure
     affected
         .map(|(site, value)| format!("{}: {}", site.name, shown(texts, measure, value).replace(' ', "\u{a0}")))
         .collect()
-}
-
-fn shown(texts: &Texts, measure: Measure, value: u64) -> String {
-    match value {
-        Figure::ENDLESS if measure == Measure::Latency => "–".into(),
-        Figure::ENDLESS => texts.t(Key::ReportEndless),
-        1.. if measure.is_time() => texts.duration(value),
-        _ => value.to_string(),
-    }
 }

@@ -3,10 +3,14 @@
 use crate::texts::invariants;
 use crate::texts::{Key, Texts, deployments, failures};
 use zebu_core::explore::{
-    Apache, Conclusion, ExperimentError, ExploreError, Finding, Line, Mention, RestartOrder, Situation, Stop,
+    ApacheRun, Conclusion, ExperimentError, ExploreError, Finding, Line, Mention, RestartOrder, SharedLine, Situation,
+    Stop,
 };
-use zebu_core::explore::{Article, Difference, Measure, Role, Scope};
+use zebu_core::explore::{Article, Difference, Figure, Measure, Role, Scope};
 use zebu_core::sim::check::Rule;
+
+/// The most failures that a folded row names.
+const MAX_NAMES: usize = 6;
 
 /// What fails in a line.
 pub fn line(texts: &Texts, line: &Line) -> String {
@@ -62,25 +66,35 @@ fn mention(texts: &Texts, mention: &Mention) -> String {
     }
 }
 
-pub fn apache(texts: &Texts, apache: Apache) -> String {
-    match apache {
-        Apache::Same => texts.t(Key::ReportApacheSame),
-        Apache::Differs(how) => texts.fill(Key::ReportApacheDiffers, &[("how", &difference(texts, how))]),
-        _ => texts.t(Key::ReportApacheNotCompared),
-    }
+/// The figures in which Apache's servers differ.
+pub fn difference(texts: &Texts, how: Difference) -> String {
+    let figure = |(measure, value)| match measure {
+        Measure::ReadWait => texts.fill(Key::ReportReads, &[("time", &shown(texts, measure, value))]),
+        Measure::CatchUp => texts.fill(Key::ReportCatchUp, &[("time", &shown(texts, measure, value))]),
+        _ => format!("{}: {}", column(texts, measure), shown(texts, measure, value)),
+    };
+    let sentence = |run: &ApacheRun| {
+        let figures = Vec::from_iter(run.differs.iter().copied().map(figure)).join(" · ");
+        texts.fill(Key::ReportApacheRun, &[("version", &run.version), ("figures", &figures)])
+    };
+    Vec::from_iter(how.runs().iter().map(sentence)).join(" ")
 }
 
-fn difference(texts: &Texts, how: Difference) -> String {
-    texts.t(match how {
-        Difference::LateElection => Key::ReportApacheLateElection,
-        Difference::PausedLeader => Key::ReportApachePausedLeader,
-        Difference::SlowLeader => Key::ReportApacheSlowLeader,
-        Difference::FullLeader => Key::ReportApacheFullLeader,
-        Difference::DeafLeader => Key::ReportApacheDeafLeader,
-        Difference::CutLink => Key::ReportApacheCutLink,
-        Difference::ReadOnly => Key::ReportApacheReadOnly,
-        _ => return how.name().into(),
-    })
+/// The names of the first of these lines, and the number of the others.
+pub fn names(texts: &Texts, lines: &[&SharedLine<'_>]) -> String {
+    let mut names = Vec::from_iter(lines.iter().take(MAX_NAMES).map(|shared| line(texts, shared.first)));
+    names.extend((lines.len() > MAX_NAMES).then(|| texts.fill(Key::LiveMore, &[("n", &(lines.len() - MAX_NAMES))])));
+    names.join(" · ")
+}
+
+/// A figure of the table.
+pub(super) fn shown(texts: &Texts, measure: Measure, value: u64) -> String {
+    match value {
+        Figure::ENDLESS if measure == Measure::Latency => "–".into(),
+        Figure::ENDLESS => texts.t(Key::ReportEndless),
+        1.. if measure.is_time() => texts.duration(value),
+        _ => value.to_string(),
+    }
 }
 
 /// The heading of a column of the table.
@@ -112,10 +126,13 @@ pub fn finding(texts: &Texts, finding: &Finding<'_>) -> String {
                 Measure::WriteWait => Key::ReportWorstWriteWaitUs,
                 Measure::SessionsLost => Key::ReportWorstSessionsLost,
                 Measure::LocksLost => Key::ReportWorstLocksLost,
+                Measure::Overlap => Key::ReportWorstOverlapUs,
                 _ => return finding.to_string(),
             };
-            texts.fill(key, &[("case", &line(texts, cause)), ("n", value), ("time", &texts.duration(*value))])
+            let what = texts.fill(key, &[("n", value), ("time", &texts.duration(*value))]);
+            texts.fill(Key::ReportWorst, &[("case", &line(texts, cause)), ("what", &what), ("n", &cause.runs().len())])
         }
+        Finding::NoClientsLeft(cause) => texts.fill(Key::ReportNoClientsLeft, &[("case", &line(texts, cause))]),
         Finding::CatchUp { us, init_limit_us } => {
             let key = if us <= init_limit_us { Key::ReportCatchUpWithin } else { Key::ReportCatchUpLater };
             texts.fill(key, &[("time", &texts.duration(*us)), ("limit", &texts.duration(*init_limit_us))])
