@@ -113,6 +113,7 @@ test('a saved file opens in a lab without servers, and "what if" leaves the real
   const [download] = await Promise.all([lab.page.waitForEvent('download'), lab.press('Save')]);
   const saved = readFileSync(await download.path());
 
+  await lab.view('servers');
   await lab.press('What if');
   await lab.hurry();
   const simulated = await lab.leader();
@@ -184,6 +185,7 @@ test('"what if" and Explore get the real leader and weights, also from one watch
   const lab = await fresh(on, { address: (await zebuLab(context, '-s', demo.admin(1))).address });
   const [real] = await lab.until('the leader', ([first]) => first?.state === 'leading');
 
+  await lab.view('servers');
   await lab.press('What if');
   await shows(lab, '.live-assumptions', 'no data from servers 2 and 3. Assumed: running');
   await shows(lab, '.live-assumptions', '6 added clients');

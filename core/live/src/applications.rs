@@ -4,6 +4,7 @@ use crate::client::Client;
 use crate::locks::Locks;
 use crate::unknown::{Gathered, Known};
 use serde::{Deserialize, Serialize};
+use zebu_protocol::id::SessionId;
 
 /// The answer of a server that was asked for the connections of some sessions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +31,23 @@ pub struct Activity {
     pub clients: Vec<Busy<Client>>,
     /// The busiest first. Sequential znodes count together, as `/parent/*`.
     pub paths: Vec<Busy<String>>,
+    /// The hosts that have opened the most sessions here. Each session is a write.
+    #[serde(default)]
+    pub hosts: Vec<Busy<String>>,
+    /// The number of sessions that it has expired, and the latest of them. Other servers may have their addresses.
+    #[serde(default)]
+    pub expired: u64,
+    #[serde(default)]
+    pub latest_expired: Vec<SessionId>,
+}
+
+/// The sessions of a host that open and expire, per second.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct HostSessions {
+    /// `None` if the servers no longer know the address.
+    pub host: Option<String>,
+    pub opened: f64,
+    pub expired: f64,
 }
 
 /// Requests per second.
@@ -61,4 +79,7 @@ pub struct Applications {
     pub clients: Gathered<Rate<Client>>,
     /// The busiest first.
     pub paths: Gathered<Rate<String>>,
+    /// The busiest first. It has the same gaps as `paths`.
+    #[serde(default)]
+    pub hosts: Vec<HostSessions>,
 }

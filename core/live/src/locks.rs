@@ -46,6 +46,9 @@ pub struct Contender {
     pub holds: bool,
     /// The data of its znode, where recipes put a host name or an id.
     pub name: Option<String>,
+    /// The age of its znode. A holder may have waited for a part of that time.
+    #[serde(default)]
+    pub age_ms: Option<i64>,
 }
 
 /// What a contender asks for.
@@ -224,7 +227,14 @@ fn kazoo_semaphore(inner_path: &str, all_leases: &[Entry<'_>], inner: &[Entry<'_
 }
 
 fn contender(entry: &Entry<'_>, holds: bool) -> Contender {
-    Contender { path: entry.path.into(), client: entry.session.into(), wish: entry.wish, holds, name: None }
+    Contender {
+        path: entry.path.into(),
+        client: entry.session.into(),
+        wish: entry.wish,
+        holds,
+        name: None,
+        age_ms: None,
+    }
 }
 
 fn lock(path: &str, contenders: Vec<Contender>) -> Lock {
@@ -268,6 +278,16 @@ mod tests {
         let znodes = ["2 /k/K__lock__ 2", "1 /k/K__lock__ 9", "4 /c/Clock- 5", "3 /c/Clock- 6", "5 /z/lock-Z 1"];
         assert_eq!(summary(&znodes), ["/c +4 -3", "/k +2 -1", "/z +5"]);
         assert_eq!(summary(&["2 /Clatch- 1", "1 /Clatch- 2"]), ["/ +2 -1"]);
+    }
+
+    #[test]
+    fn each_recipe_has_its_holder_under_any_path() {
+        let recipes = ["K__lock__", "Clock-", "C__WRIT__", "Clatch-", "lock-Z", "write-Z"];
+        let paths = ["", "/a", "/locks", "/a/locks", "/a/leases", "/a/lock", "/a/__lock__", "/锁", "/a/n0000000001"];
+        for (recipe, path) in recipes.into_iter().flat_map(|recipe| paths.map(|path| (recipe, path))) {
+            let znodes = [format!("2 {path}/{recipe} 1"), format!("1 {path}/{recipe} 2")];
+            assert_eq!(summary(&[&znodes[0], &znodes[1]]), [format!("{} +2 -1", path::key(path))], "{recipe}");
+        }
     }
 
     #[test]

@@ -1,10 +1,12 @@
 """What `zebu lab` and `zebu status` find out about real servers. The browser tests cover the page."""
 
 import base64
+import contextlib
 import json
 import os
 import re
 import shutil
+import socket
 import subprocess
 import threading
 import time
@@ -282,8 +284,9 @@ class Applications(LiveTest):
 
 
 class CanStop(LiveTest):
-    def answer(self, servers, target=""):
-        command = [os.environ["ZEBU"], "status", ",".join(server.address for server in servers), f"--can-stop={target}"]
+    def answer(self, servers, target="", *options):
+        addresses = ",".join(server.address for server in servers)
+        command = [os.environ["ZEBU"], "status", addresses, f"--can-stop={target}", *options]
         done = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, check=False)
         return done.returncode, (done.stdout + done.stderr).splitlines()[-1]
 
@@ -333,3 +336,46 @@ class CanStop(LiveTest):
     def test_a_standalone_server_is_never_free_to_stop(self):
         code, line = self.answer([self.begin(size=1)[1]])
         self.assertEqual((code, "no quorum without it" in line), (1, True))
+        self.assertEqual(self.answer([self.ensemble[1]], "", "--best-effort")[0], 0)
+
+    def test_a_server_that_is_down_or_has_no_leader_may_be_restarted(self):
+        servers = first, second, last = list(self.begin().servers.values())
+        first.stop()
+        self.assertEqual(self.answer(servers, second.id, "--best-effort")[0], 1)
+
+        second.stop()
+        wait_for("the last one has no leader", lambda: not last.mode())
+        for listed, target in (([first], ""), ([last], ""), (servers, last.address), (servers, first.id)):
+            self.assertRegex(self.answer(listed, target, "--timeout=500")[1], "yes: it is already down or without")
+
+    def test_each_setting_about_who_may_connect_lets_a_healthy_server_stop(self):
+        closed = {"4lw.commands.whitelist": "srvr"}
+        logins = {"enforce.auth.enabled": "true", "enforce.auth.schemes": "digest"}
+        for settings in (closed | {"leaderServes": "no"}, closed | logins, {"localSessionsEnabled": "true"}):
+            with self.subTest(settings=settings):
+                self.ensemble = EnsembleWithSwitches(self._testMethodName, 3, **settings)
+                with contextlib.closing(self.ensemble):
+                    servers = list(self.ensemble.start().servers.values())
+                    for server in servers:
+                        code, line = self.answer(servers, server.address, "--probe", "--timeout=1000")
+                        self.assertEqual((code, "not checked: " in line), (0, True), line)
+
+
+class Sessions(LiveTest):
+    def test_sessions_that_open_and_expire_are_counted_by_host(self):
+        follower = self.begin(tickTime=500).followers()[0]
+        ask = self.lab()
+
+        def counted():
+            with socket.create_connection(("127.0.0.1", follower.client_port), PATIENCE, ("127.0.0.9", 0)) as crashing:
+                crashing.sendall(raw.frame(raw.connect_request(1000)))
+                crashing.recv(1)
+            hosts = ask("applications")["hosts"]
+            return any(one["host"] == "127.0.0.9" and one["opened"] and one["expired"] for one in hosts)
+
+        wait_for("the host is named", counted)
+
+    def test_a_lock_has_its_age(self):
+        self.begin(size=1).client().Lock("/locks").acquire()
+        ask = self.lab()
+        wait_for("it ages", lambda: ask("applications")["locks"]["Ok"]["locks"][0]["contenders"][0]["age_ms"] > 1000)

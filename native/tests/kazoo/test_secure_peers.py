@@ -13,6 +13,7 @@ import threading
 import peers
 from backups import ADMIN, BackupTest
 from certificates import Authority, as_pkcs12
+from command_line import zebu_result
 from ensemble import PATIENCE, Ensemble, EnsembleTest, free_ports, wait_for
 from secured import BOTH, SASL, STEPS, TLS, connect, context, equip, logged, replace, shown_name
 
@@ -142,6 +143,34 @@ class Running(Secured):
         logged(one, "reloaded")
         self.assertEqual(shown_name(one.quorum_port, self.foreign), "renewed")
         self.replicates()
+
+
+class CheckedLinks(Secured):
+    def can_stop(self, server):
+        addresses = ",".join(one.address for one in self.ensemble.servers.values())
+        return zebu_result("status", addresses, f"--can-stop={server.id}")
+
+    def test_links_are_found_to_work_with_each_protection_and_without_a_warning(self):
+        for settings in (TLS, SASL, *STEPS):
+            with self.subTest(settings=list(settings)):
+                servers = self.prepare(settings, size=3)
+                self.ensemble.start()
+                wait_for("the leader may stop", lambda: self.can_stop(self.ensemble.leader())[0] == 0)
+                logs = "".join(server.log.read_text() for server in servers)
+                self.assertNotRegex(logs, "rejected connection|refused connection|new connection to server")
+
+    def test_open_connections_do_not_hide_that_new_ones_fail(self):
+        self.prepare(TLS, size=3)
+        leader, (expired, other) = self.ensemble.start().leader(), self.ensemble.followers()
+        expired.stop()
+        replace(expired.folder / "key.pem", self.authority.store("short-lived", days=10 / 86_400))
+        self.ensemble.start()
+
+        said = f"server {expired.id} can't make a new connection"
+        wait_for("the check fails", lambda: said in self.can_stop(leader)[1])
+        self.assertEqual([self.can_stop(server)[0] for server in (leader, other, expired)], [1, 1, 0])
+        logged(other, f"a new connection to server {expired.id} fails: ")
+        self.ensemble.client(expired).create("/still-written")
 
 
 class Refused(Secured):

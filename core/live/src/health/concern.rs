@@ -22,6 +22,8 @@ pub enum Concern {
     DiskFails,
     LacksFiles,
     CannotReach(ServerId),
+    /// TLS or SASL fails on a new connection to that server. Open connections may go on.
+    HandshakeFails(ServerId),
     /// It has these voters, and other servers have others.
     OtherVoters(Vec<ServerId>),
 
@@ -36,6 +38,8 @@ pub enum Concern {
     NoRecentWrite,
     /// It can't check whether it reaches the other followers.
     LinksUnchecked,
+    /// It tells nothing about itself, like Apache's leader with `leaderServes=no`.
+    TakesNoClients,
 }
 
 /// A concern, and whose it is.
@@ -59,13 +63,24 @@ impl Concern {
             | Concern::DiskFails
             | Concern::LacksFiles
             | Concern::CannotReach(_)
+            | Concern::HandshakeFails(_)
             | Concern::OtherVoters(_) => true,
             Concern::NotFound
             | Concern::NoAnswer
             | Concern::Disabled(_)
             | Concern::NoFigures
             | Concern::NoRecentWrite
-            | Concern::LinksUnchecked => false,
+            | Concern::LinksUnchecked
+            | Concern::TakesNoClients => false,
+        }
+    }
+
+    /// Whether it comes from the server's program or settings, so that waiting doesn't help.
+    pub(super) fn is_lasting(&self) -> bool {
+        match self {
+            // Without `srvr`, not even the role is known.
+            Concern::Disabled(word) => word != "srvr",
+            other => matches!(other, Concern::NoFigures | Concern::LinksUnchecked | Concern::TakesNoClients),
         }
     }
 
@@ -78,6 +93,7 @@ impl Concern {
             Concern::NoFigures => "Check those disks yourself; ZooKeeper has the figures since 3.6".into(),
             Concern::NoRecentWrite => "Add --probe to test with one write, which changes no znode".into(),
             Concern::LinksUnchecked => "Check yourself that they reach each other's election and quorum ports".into(),
+            Concern::TakesNoClients => "Check the leader's disk yourself".into(),
             _ => return None,
         })
     }
@@ -97,6 +113,9 @@ impl fmt::Display for Finding {
             Concern::DiskFails => write!(f, "server {id} can't write to its disk (see its log)"),
             Concern::LacksFiles => write!(f, "server {id} has lost files (see its log)"),
             Concern::CannotReach(other) => write!(f, "server {id} can't reach server {other}"),
+            Concern::HandshakeFails(other) => {
+                write!(f, "server {id} can't make a new connection to server {other} (its log says why)")
+            }
             Concern::OtherVoters(ids) => write!(f, "server {id} has the voters {}", listed(ids)),
             Concern::NotFound => write!(f, "the address of server {id} is unknown"),
             Concern::NoAnswer => write!(f, "server {id} doesn't answer"),
@@ -104,10 +123,15 @@ impl fmt::Display for Finding {
             Concern::NoFigures => write!(f, "server {id} has no figures about its disk"),
             Concern::NoRecentWrite => write!(f, "no write was seen to reach the disk of server {id}"),
             Concern::LinksUnchecked => write!(f, "server {id} can't tell whether it reaches the other followers"),
+            Concern::TakesNoClients => write!(f, "server {id} seems to lead, but serves no clients and tells nothing"),
         }
     }
 }
 
-pub(super) fn listed(ids: &[ServerId]) -> String {
+fn listed(ids: &[ServerId]) -> String {
     ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
+}
+
+pub(super) fn servers(ids: &[ServerId]) -> String {
+    format!("{} {}", if ids.len() == 1 { "server" } else { "servers" }, listed(ids))
 }

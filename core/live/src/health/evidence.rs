@@ -1,6 +1,6 @@
 //! Judges an ensemble by what was found out about its servers.
 
-use super::{Concern, Finding, Health, ServerHealth, StopVerdict, WriteState};
+use super::{Answer, Caveat, Concern, Finding, Health, ServerHealth, StopVerdict, WriteState};
 use crate::checkup::{Checkup, Disk, Resource, Voters};
 use std::collections::BTreeMap;
 use zebu_protocol::collections::BTreeSet;
@@ -9,6 +9,9 @@ use zebu_protocol::id::ServerId;
 
 /// Failures beyond this number are not tried.
 const MAX_SPARE: usize = 5;
+
+/// A "yes" mentions a remaining disk that takes so many microseconds for a write.
+const SLOW_SYNC_US: u64 = 100_000;
 
 /// What was found out about one server.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,6 +23,8 @@ pub struct Examined {
     pub members: Vec<Ensemble>,
     /// Whether it reaches each other voter, as far as it has tried.
     pub reaches: BTreeMap<ServerId, bool>,
+    /// The voters with which its handshake fails. `None` if it can't try one.
+    pub refused: Option<Vec<ServerId>>,
     pub sync_us: Option<u64>,
     /// The servers that are in sync with it, if it leads and tells that.
     pub learners: Option<Vec<ServerId>>,
@@ -75,6 +80,7 @@ impl From<&Checkup> for Examined {
             concerns: concerns.into_iter().flatten().collect(),
             members: members.unwrap_or_default(),
             reaches: [tried(&checkup.reached, true), tried(&checkup.unreached, false)].concat().into_iter().collect(),
+            refused: checkup.refused.clone(),
             sync_us: checkup.sync_us,
             learners: checkup.learners.clone(),
             short_of: checkup.short_of,
@@ -82,9 +88,60 @@ impl From<&Checkup> for Examined {
     }
 }
 
+impl Examined {
+    fn failure_to_reach(&self, other: ServerId) -> Concern {
+        let is_refused = self.refused.as_ref().is_some_and(|ids| ids.contains(&other));
+        if is_refused { Concern::HandshakeFails(other) } else { Concern::CannotReach(other) }
+    }
+}
+
 impl Evidence {
     /// Judges whether writes can go on without a server.
     pub fn can_stop(&self, server: ServerId) -> StopVerdict {
+        match self.judge_others(server) {
+            verdict if verdict.answer() != Answer::Yes && self.is_out(server) => StopVerdict::AlreadyOut,
+            verdict => verdict,
+        }
+    }
+
+    /// What that verdict doesn't cover.
+    pub fn caveats(&self, verdict: &StopVerdict) -> Vec<Caveat> {
+        let (quorum, is_election) = match verdict {
+            StopVerdict::QuorumRemains(quorum) => (&quorum[..], false),
+            StopVerdict::Election(quorum) => (&quorum[..], true),
+            StopVerdict::Observer => (&[][..], false),
+            StopVerdict::AlreadyOut
+            | StopVerdict::Indispensable
+            | StopVerdict::TooFew(_)
+            | StopVerdict::Unchecked(_)
+            | StopVerdict::NoMembers => return Vec::new(),
+        };
+        let remaining = || self.servers.iter().filter(|(id, _)| quorum.contains(id));
+
+        let mut caveats = Vec::new();
+        for (id, server) in remaining() {
+            let slow = server.sync_us.filter(|us| *us >= SLOW_SYNC_US);
+            caveats.extend(slow.map(|us| Caveat::SlowDisk { server: *id, ms: us / 1000 }));
+        }
+        caveats.push(Caveat::RoomForClients);
+        caveats.extend(is_election.then_some(Caveat::LargeMessages));
+
+        let untried: Vec<ServerId> = remaining().filter(|(_, one)| one.refused.is_none()).map(|(id, _)| *id).collect();
+        caveats.extend((!untried.is_empty()).then_some(Caveat::Handshakes(untried)));
+        caveats
+    }
+
+    /// While others follow a leader that was not found, a server that tells nothing may be that leader.
+    fn is_out(&self, server: ServerId) -> bool {
+        let follows = |one: &Examined| !one.members.is_empty() || one.concerns.iter().any(Concern::is_lasting);
+        match self.concerns(server)[..] {
+            [Concern::Down] => true,
+            [Concern::NoLeader] => self.leader().is_some() || !self.servers.values().any(follows),
+            _ => false,
+        }
+    }
+
+    fn judge_others(&self, server: ServerId) -> StopVerdict {
         let voters = self.voters();
         if voters.is_empty() {
             return StopVerdict::NoMembers;
@@ -114,12 +171,14 @@ impl Evidence {
             let mut concerns = self.concerns(*id);
             concerns.extend(self.broken_links(*id, &self.counted(&self.voters(), Doubt::InFavour)));
             concerns.extend(self.other_voters(*id));
+            let verdict = self.can_stop(*id);
             ServerHealth {
                 server: *id,
                 concerns,
                 sync_us: examined.sync_us,
                 short_of: examined.short_of,
-                verdict: self.can_stop(*id),
+                caveats: self.caveats(&verdict),
+                verdict,
             }
         };
         Health {
@@ -159,15 +218,17 @@ impl Evidence {
         }
     }
 
-    /// A server with a full disk or without its files may still log some writes, and other lists only matter in an
-    /// election.
+    /// A server with a full disk or without its files may still log some writes. Other lists and handshakes only matter
+    /// in an election.
     fn has_only_latent_faults(&self) -> bool {
         let is_latent = |concern: &Concern| {
-            matches!(concern, Concern::DiskFull | Concern::DiskFails | Concern::LacksFiles) || !concern.is_fault()
+            matches!(concern, Concern::DiskFull | Concern::DiskFails | Concern::LacksFiles | Concern::HandshakeFails(_))
+                || !concern.is_fault()
         };
-        let Some(leader) = self.leader() else { return false };
-        let may_work =
-            |id: &ServerId| self.concerns(*id).iter().all(is_latent) && self.link(leader, *id) != Some(false);
+        let Some(leader) = self.leader().and_then(|id| self.servers.get(&id)) else { return false };
+        let is_cut =
+            |id: &ServerId| leader.reaches.get(id) == Some(&false) && !is_latent(&leader.failure_to_reach(*id));
+        let may_work = |id: &ServerId| self.concerns(*id).iter().all(is_latent) && !is_cut(id);
         let working = self.voters().into_iter().filter(may_work).collect();
         self.lists().any(|list| list.has_quorum(&working))
     }
@@ -187,9 +248,7 @@ impl Evidence {
     /// Servers among these that can commit: with the present leader, or else after an election.
     fn quorum_in(&self, servers: &Servers, doubt: Doubt) -> Option<Servers> {
         let counted = self.counted(servers, doubt);
-        let has_tried = |id: &ServerId| self.servers.get(id).is_some_and(|server| !server.reaches.is_empty());
-        let electors = counted.iter().copied().filter(|id| doubt == Doubt::InFavour || has_tried(id));
-        self.with_leader(&counted).or_else(|| self.connected(electors.collect(), doubt))
+        self.with_leader(&counted).or_else(|| self.connected(counted, doubt))
     }
 
     /// A follower that keeps up has shown that it reaches its leader.
@@ -212,12 +271,12 @@ impl Evidence {
         }
     }
 
-    /// Whether two servers reach each other; `None` unless both have tried, or one has failed.
+    /// Whether two servers reach each other; `None` if neither has tried. Zebu 0.2.0 tries, but can't be tried.
     fn link(&self, a: ServerId, b: ServerId) -> Option<bool> {
         let tried = |from, to| self.servers.get(&from)?.reaches.get(&to).copied();
         match (tried(a, b), tried(b, a)) {
             (Some(false), _) | (_, Some(false)) => Some(false),
-            (forth, back) => forth.and(back),
+            (forth, back) => forth.or(back),
         }
     }
 
@@ -264,15 +323,15 @@ impl Evidence {
 
         // Unless it finds a new leader, it will be out after `syncLimit`.
         let leader = self.leader().filter(|leader| server.reaches.get(leader) == Some(&false));
-        concerns.extend(leader.map(Concern::CannotReach));
+        concerns.extend(leader.map(|leader| server.failure_to_reach(leader)));
         concerns
     }
 
     fn broken_links(&self, id: ServerId, among: &Servers) -> Vec<Concern> {
-        let tried = self.servers.get(&id).into_iter().flat_map(|server| &server.reaches);
-        let broken = tried
+        let Some(server) = self.servers.get(&id) else { return Vec::new() };
+        let broken = (server.reaches.iter())
             .filter(|(other, is_reached)| !**is_reached && among.contains(other) && Some(**other) != self.leader());
-        broken.map(|(other, _)| Concern::CannotReach(*other)).collect()
+        broken.map(|(other, _)| server.failure_to_reach(*other)).collect()
     }
 
     fn other_voters(&self, id: ServerId) -> Option<Concern> {
@@ -296,7 +355,7 @@ impl Evidence {
         findings(&possible, |id| {
             let mut concerns = self.concerns(id);
             let is_read = !concerns.iter().any(|concern| matches!(concern, Concern::NotFound | Concern::NoAnswer));
-            let has_tried = self.servers.get(&id).is_some_and(|server| !server.reaches.is_empty());
+            let has_tried = possible.iter().all(|other| *other == id || self.link(id, *other).is_some());
             concerns.extend((needs_election && is_read && !has_tried).then_some(Concern::LinksUnchecked));
             concerns
         })

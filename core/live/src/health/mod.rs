@@ -3,12 +3,14 @@
 //! A server counts for a quorum only with evidence. Each thing that speaks against it, or could not be checked, is a
 //! [`Concern`].
 
+mod caveat;
 mod concern;
 mod evidence;
 #[cfg(test)]
 mod tests;
 mod verdict;
 
+pub use caveat::Caveat;
 pub use concern::{Concern, Finding};
 pub use evidence::{Evidence, Examined};
 pub use verdict::{Answer, StopVerdict};
@@ -58,6 +60,9 @@ pub struct ServerHealth {
     pub short_of: Option<Resource>,
     /// Whether it can be stopped.
     pub verdict: StopVerdict,
+    /// What a "yes" doesn't cover.
+    #[serde(default)]
+    pub caveats: Vec<Caveat>,
 }
 
 impl Health {
@@ -68,6 +73,7 @@ impl Health {
 
     /// Whether one write would show more.
     pub fn needs_probe(&self) -> bool {
-        self.servers.iter().any(|server| server.concerns.contains(&Concern::NoRecentWrite))
+        let is_idle = matches!(self.writes, WriteState::Ready | WriteState::Unknown);
+        is_idle && self.servers.iter().any(|server| server.concerns.contains(&Concern::NoRecentWrite))
     }
 }

@@ -12,6 +12,7 @@ fn zebu(members: Ensemble) -> Evidence {
         leads: members.voters().last() == Some(id),
         members: vec![members.clone()],
         reaches: members.voters().filter(|other| *other != id).map(|other| (other, true)).collect(),
+        refused: Some(Vec::new()),
         ..Examined::default()
     };
     let servers = members.members().map(|(id, _)| (id, examined(id))).collect();
@@ -107,7 +108,7 @@ fn an_observer_may_stop_unless_writes_are_known_to_fail() {
     assert_eq!(answers(&with(evidence.clone(), 1, Concern::NoAnswer)), "yuuy");
 
     let failing = with(with(evidence, 1, Concern::DiskWaits(3000)), 2, Concern::NoLeader);
-    assert_eq!((answers(&failing).as_str(), failing.health().writes), ("nnnn", WriteState::Fail));
+    assert_eq!((answers(&failing).as_str(), failing.health().writes), ("nynn", WriteState::Fail));
 }
 
 #[test]
@@ -135,4 +136,55 @@ fn a_voter_without_room_stops_growth_but_counts_for_the_quorum() {
 
     let health = evidence.health();
     assert_eq!((health.writes, health.spare), (WriteState::NoRoom(ServerId(2)), Some(1)));
+}
+
+#[test]
+fn an_expired_certificate_forbids_each_stop_but_fails_no_write() {
+    let expired = changed(three(), &[1, 2, 3], |server| {
+        server.reaches.values_mut().for_each(|is_reached| *is_reached = false);
+        server.refused = Some(server.reaches.keys().copied().collect());
+    });
+    assert_eq!((answers(&expired).as_str(), expired.health().writes), ("nnn", WriteState::Unknown));
+    assert!(expired.can_stop(ServerId(3)).to_string().contains("server 1 can't make a new connection to server 3"));
+}
+
+#[test]
+fn a_server_that_is_out_may_be_restarted_unless_it_may_be_the_leader() {
+    let leaderless = changed(three(), &[1, 2, 3], |server| *server = Concern::NoLeader.into());
+    let leaderless = changed(leaderless, &[1], |server| *server = Concern::Down.into());
+    assert!(leaderless.health().servers.iter().all(|server| server.verdict == StopVerdict::AlreadyOut));
+
+    let followed = changed(leaderless, &[2], |server| *server = Concern::NoFigures.into());
+    assert_eq!(answers(&followed), "ynn");
+}
+
+#[test]
+fn a_yes_names_what_it_does_not_cover() {
+    let evidence = changed(three(), &[2], |server| (server.sync_us, server.refused) = (Some(1_800_000), None));
+    let caveats = |id| evidence.caveats(&evidence.can_stop(ServerId(id)));
+
+    assert_eq!(caveats(2), [Caveat::RoomForClients]);
+    assert_eq!(
+        caveats(3),
+        [
+            Caveat::SlowDisk { server: ServerId(2), ms: 1800 },
+            Caveat::RoomForClients,
+            Caveat::LargeMessages,
+            Caveat::Handshakes(vec![ServerId(2)]),
+        ]
+    );
+}
+
+#[test]
+fn only_what_a_program_or_a_setting_hides_is_lasting() {
+    let apache = changed(three(), &[1, 2, 3], |server| server.reaches.clear());
+    let is_lasting = |evidence: Evidence| evidence.can_stop(ServerId(3)).is_lasting();
+    assert!(is_lasting(apache.clone()) && zebu(members(2, "")).can_stop(ServerId(1)).is_lasting());
+
+    for lasting in [Concern::NoFigures, Concern::Disabled("mntr".into())] {
+        assert!(is_lasting(with(apache.clone(), 1, lasting)));
+    }
+    for passing in [Concern::NoAnswer, Concern::NoRecentWrite, Concern::Behind, Concern::Disabled("srvr".into())] {
+        assert!(!is_lasting(with(apache.clone(), 1, passing)));
+    }
 }

@@ -1,6 +1,6 @@
 //! The answer to "Can I stop this server now?".
 
-use super::concern::{Finding, listed};
+use super::concern::{Finding, servers};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use zebu_protocol::id::ServerId;
@@ -23,6 +23,8 @@ pub enum StopVerdict {
     QuorumRemains(Vec<ServerId>),
     /// These other voters are a quorum, but have to elect a leader.
     Election(Vec<ServerId>),
+    /// It is down or has no leader, so no write depends on it now. The others may need it back.
+    AlreadyOut,
     /// There is no quorum without it, even if all other voters run.
     Indispensable,
     /// There is no quorum without it, because of these faults.
@@ -37,7 +39,10 @@ impl StopVerdict {
     /// Yes, no or unknown.
     pub fn answer(&self) -> Answer {
         match self {
-            StopVerdict::Observer | StopVerdict::QuorumRemains(_) | StopVerdict::Election(_) => Answer::Yes,
+            StopVerdict::Observer
+            | StopVerdict::QuorumRemains(_)
+            | StopVerdict::Election(_)
+            | StopVerdict::AlreadyOut => Answer::Yes,
             StopVerdict::Indispensable | StopVerdict::TooFew(_) => Answer::No,
             StopVerdict::Unchecked(_) | StopVerdict::NoMembers => Answer::Unknown,
         }
@@ -50,8 +55,23 @@ impl StopVerdict {
             StopVerdict::Observer
             | StopVerdict::QuorumRemains(_)
             | StopVerdict::Election(_)
+            | StopVerdict::AlreadyOut
             | StopVerdict::Indispensable
             | StopVerdict::NoMembers => &[],
+        }
+    }
+
+    /// Whether it isn't "yes", but waiting can't make it better.
+    pub fn is_lasting(&self) -> bool {
+        match self {
+            StopVerdict::Indispensable => true,
+            StopVerdict::Unchecked(all) => !all.is_empty() && all.iter().all(|finding| finding.concern.is_lasting()),
+            StopVerdict::Observer
+            | StopVerdict::QuorumRemains(_)
+            | StopVerdict::Election(_)
+            | StopVerdict::AlreadyOut
+            | StopVerdict::TooFew(_)
+            | StopVerdict::NoMembers => false,
         }
     }
 }
@@ -69,14 +89,15 @@ impl Answer {
 
 impl fmt::Display for StopVerdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let servers =
-            |ids: &[ServerId]| format!("{} {}", if ids.len() == 1 { "server" } else { "servers" }, listed(ids));
         let findings = self.findings().iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
         match self {
             StopVerdict::Observer => f.write_str("it has no vote; only its own clients have to reconnect"),
             StopVerdict::QuorumRemains(ids) => write!(f, "a quorum remains: {}", servers(ids)),
             StopVerdict::Election(ids) => {
                 write!(f, "a quorum remains: {}. Then writes pause for an election", servers(ids))
+            }
+            StopVerdict::AlreadyOut => {
+                f.write_str("it is already down or without a leader. Start it again, since the others may need it")
             }
             StopVerdict::Indispensable => f.write_str("this ensemble has no quorum without it, so writes would fail"),
             StopVerdict::TooFew(_) => write!(f, "the others are no working quorum: {findings}"),
@@ -87,8 +108,8 @@ impl fmt::Display for StopVerdict {
                 write!(f, "not everything could be checked: {findings}. {}", remedies.join(". "))
             }
             StopVerdict::NoMembers => f.write_str(
-                "the members of the ensemble can't be read. A listed server must serve clients, and allow conf or a \
-                 session",
+                "the members of the ensemble can't be read. List all servers; one must serve clients, and allow conf \
+                 or a session",
             ),
         }
     }

@@ -1,21 +1,23 @@
 //! Turns the entries of all servers into incidents. Several servers tell about the same event, and any of them may be
 //! missing.
 
-use super::journal::MAX_SESSIONS;
-use super::{AFTERMATH_MS, CAUSE_MS, Entry, Event, Incident, Kind, PAUSE_MS, TOGETHER_MS, Writes};
+use super::{AFTERMATH_MS, CAUSE_MS, Entry, Event, Incident, Kind, MAX_SESSIONS, PAUSE_MS, TOGETHER_MS, Writes};
 use std::collections::{BTreeMap, BTreeSet};
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 
-/// The incidents, in no order.
-pub(super) fn incidents(mut entries: Vec<Entry>) -> Vec<Incident> {
-    // Samples of one round have the same time. Their order is then that of an election.
+/// Sorts by time. Samples of one round have the same time, and their order is then that of an election.
+pub(super) fn sort(entries: &mut [Entry]) {
     entries.sort_by_key(|entry| match entry.event {
         Event::Serving { leader } => (entry.at_ms, if leader.is_some() { 1 } else { 2 }),
         _ => (entry.at_ms, 0),
     });
+}
+
+/// The incidents of sorted entries, in no order.
+pub(super) fn incidents(entries: &[Entry]) -> Vec<Incident> {
     let mut sweep = Sweep::default();
     entries.iter().for_each(|entry| sweep.take(entry));
-    sweep.finish(&entries)
+    sweep.finish(entries)
 }
 
 /// Goes through the entries in order of time.

@@ -9,7 +9,7 @@ use zebu_protocol::protocol_event::StandDown;
 const MAX_ENTRIES: usize = 200;
 
 /// The most sessions that an entry names.
-pub(super) const MAX_SESSIONS: usize = 20;
+const MAX_SESSIONS: usize = 20;
 
 /// Expiries and slow syncs within this many milliseconds share an entry.
 const SHARED_MS: i64 = 10_000;

@@ -1,8 +1,7 @@
 //! Makes one incident of all that belongs to one event, such as a slow disk, the writes that wait for it, and the
 //! sessions that expire.
 
-use super::journal::MAX_SESSIONS;
-use super::{AFTERMATH_MS, CAUSE_MS, Entry, Event, Incident, Kind, PAUSE_MS, Stall, TOGETHER_MS, Writes};
+use super::{AFTERMATH_MS, CAUSE_MS, Entry, Event, Incident, Kind, MAX_SESSIONS, PAUSE_MS, Stall, TOGETHER_MS, Writes};
 use zebu_protocol::id::ServerId;
 
 /// The most other entries that an incident names.

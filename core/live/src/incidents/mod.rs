@@ -1,5 +1,6 @@
 //! The history of an ensemble over hours. Each server keeps a [`Journal`]; together they make a [`Chronicle`].
 
+mod cause;
 mod grouping;
 mod journal;
 mod load;
@@ -7,6 +8,7 @@ mod merging;
 #[cfg(test)]
 mod tests;
 
+pub use cause::Cause;
 pub use journal::{Entry, Event, Journal, Journals, Stall};
 pub use load::Load;
 
@@ -27,6 +29,9 @@ const CAUSE_MS: i64 = 15_000;
 
 /// Expiries, stalls or slow syncs with shorter pauses are one incident.
 const PAUSE_MS: i64 = 30_000;
+
+/// The most expired sessions that an incident names. Each entry has only a few, so these come from several moments.
+const MAX_SESSIONS: usize = 100;
 
 /// The most incidents of one kind.
 const MAX_INCIDENTS: usize = 200;
@@ -75,6 +80,9 @@ pub struct Incident {
     pub sessions: Vec<Client>,
     pub expired: usize,
     pub first_expiry_ms: Option<i64>,
+    /// Why writes failed or waited, if that was seen.
+    #[serde(default)]
+    pub cause: Option<Cause>,
 }
 
 impl Incident {
@@ -90,6 +98,7 @@ impl Incident {
             sessions: Vec::new(),
             expired: 0,
             first_expiry_ms: None,
+            cause: None,
         }
     }
 
@@ -190,10 +199,16 @@ impl Chronicle {
             chronicle.terms.extend_from_slice(&journal.terms);
         }
 
-        let mut incidents = grouping::incidents(entries);
+        grouping::sort(&mut entries);
+        let mut incidents = grouping::incidents(&entries);
         stalls.sort_by_key(|(_, stall, _)| stall.from_ms);
         merging::add_stalls(&mut incidents, &stalls);
-        Chronicle { incidents: newest(merging::merge(incidents)), ..chronicle }
+
+        chronicle.incidents = newest(merging::merge(incidents));
+        for incident in &mut chronicle.incidents {
+            incident.cause = cause::find(incident, &entries);
+        }
+        chronicle
     }
 }
 

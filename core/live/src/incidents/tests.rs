@@ -226,3 +226,26 @@ fn a_dead_leader_is_part_of_its_election_even_if_a_paused_follower_learns_of_it_
     let [election, _first] = &Chronicle::of(journals.iter()).incidents[..] else { panic!("{:?}", outline(&journals)) };
     assert_eq!((election.first.at_ms, election.least_ms), (HOUR, Some(50)));
 }
+
+#[test]
+fn only_what_was_seen_of_a_server_itself_makes_it_the_cause() {
+    let cause = |journals: &[Journal]| Chronicle::of(journals.iter()).incidents.into_iter().find_map(|one| one.cause);
+    let (one, two, three) = (ServerId(1), ServerId(2), ServerId(3));
+    let elects = || [(HOUR, stops(StandDown::LeaderSilent, 9000)), (HOUR + 200, serves(2, 2))];
+    let unreachable = || Event::Unreachable { stalled_ms: 0 };
+    let with_leader = |events: Vec<_>| [follower(1, elects()), follower(2, elects()), follower(3, events)];
+
+    let cut_off = [Event::LearnerLost(one), Event::LearnerLost(two), stops(StandDown::LostQuorum, 9000)];
+    assert_eq!(cause(&with_leader(cut_off.map(|event| (HOUR - 10, event)).into())), Some(Cause::Contact(three)));
+    assert_eq!(cause(&with_leader(vec![(HOUR + 900, unreachable())])), Some(Cause::Gone(vec![three])));
+    assert_eq!(cause(&with_leader(vec![(HOUR, stops(StandDown::DiskHangs, 9000))])), Some(Cause::Disks(vec![three])));
+
+    let returns = [(HOUR, unreachable()), (HOUR + 50_000, Event::Started), (HOUR + 50_200, serves(2, 2))];
+    let abandoned = [(HOUR + 10, stops(StandDown::LostQuorum, 0)), (HOUR + 50_200, serves(2, 2))];
+    let journals = [follower(1, [(HOUR, unreachable())]), follower(2, returns), follower(3, abandoned)];
+    assert_eq!(cause(&journals), Some(Cause::Gone(vec![one, two])));
+
+    let restarted_before = [(HOUR - 15_000, Event::Started), (HOUR - 14_000, serves(3, 1))];
+    let journals = [follower(1, restarted_before.into_iter().chain(elects())), follower(2, elects())];
+    assert_eq!(cause(&journals), Some(Cause::Contact(three)));
+}

@@ -11,15 +11,16 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
-use zebu_live::checkup::Checkup;
+use zebu_live::checkup::{Checkup, LONGEST_SYNC};
 use zebu_live::health::{Concern, Evidence, Examined};
 use zebu_protocol::config::Ensemble;
 use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::tree::path;
 use zebu_protocol::wire::client::Request;
 
-/// The pauses between the readings of a server that can't check itself. Apache's server logs each of them.
-const PAUSES: [Duration; 2] = [Duration::from_millis(250), Duration::from_secs(1)];
+/// The pauses between the readings of a server that can't check itself. Apache's server logs each of them. The last one
+/// is only for a write that waits for its disk.
+const PAUSES: [Duration; 3] = [Duration::from_millis(250), Duration::from_secs(1), LONGEST_SYNC];
 
 /// The time between two questions to a follower that is behind.
 const RETRY: Duration = Duration::from_millis(100);
@@ -37,8 +38,9 @@ pub struct Examination {
     pub servers: BTreeMap<ServerId, Result<Contact, Concern>>,
     /// How long a server may take to answer, and a follower to catch up.
     pub limit: Duration,
-    /// The options of a session that makes one write, if the user has asked for that.
-    pub probe: Option<Options>,
+    /// Where to make one write, if the user has asked for that: at the leader, or else at a follower, since a leader may
+    /// take no clients.
+    pub probes: Vec<Options>,
 }
 
 /// A server that serves clients.
@@ -58,7 +60,7 @@ enum Own {
 impl Examination {
     /// Asks all servers at the same time.
     pub async fn run(self) -> Evidence {
-        let Examination { members, servers, limit, probe } = self;
+        let Examination { members, servers, limit, probes } = self;
         let mut evidence = Evidence { members, ..Evidence::default() };
 
         let mut serving = BTreeMap::new();
@@ -71,25 +73,45 @@ impl Examination {
 
         let leaders = serving.iter().filter(|(_, server)| server.status.role.leads());
         let leader = leaders.map(|(id, server)| (server.status.zxid, *id)).max();
-        let probed = match probe.filter(|_| leader.is_some()) {
-            Some(options) => Some(write_once(options, limit).await),
-            None => None,
-        };
+        let has_probes = !probes.is_empty();
+        let is_answered = write_once(probes, limit).await;
 
-        let goal = leader.map(|(zxid, _)| zxid);
+        let (goal, mut has_any_written) = (leader.map(|(zxid, _)| zxid), false);
         for (id, (mut examined, has_written)) in each(serving, |server| server.second_look(goal, limit)).await {
             examined.leads = leader.is_some_and(|(_, leader)| leader == id);
             if examined.leads {
-                evidence.has_committed = has_written || probed == Some(true);
-                let waited = u64::try_from(limit.as_millis()).unwrap_or(u64::MAX);
-                examined
-                    .concerns
-                    .extend((probed == Some(false) && !has_written).then_some(Concern::WritesWait(waited)));
+                evidence.has_committed = has_written || is_answered;
+                let is_stalled = has_probes && !evidence.has_committed;
+                examined.concerns.extend(is_stalled.then_some(Concern::WritesWait(millis(limit))));
             }
+            has_any_written |= has_written;
             evidence.servers.insert(id, examined);
+        }
+
+        if leader.is_none() && has_any_written {
+            evidence.has_committed = true;
+            find_silent_leader(&mut evidence);
         }
         evidence
     }
+}
+
+/// Apache's leader with `leaderServes=no` answers as if it had no leader. Commits show that there is one.
+fn find_silent_leader(evidence: &mut Evidence) {
+    let is_unread = |server: &Examined| matches!(server.concerns[..], [Concern::NoLeader | Concern::NoAnswer]);
+    let are_all_found = evidence.members.iter().flat_map(Ensemble::voters).all(|id| evidence.servers.contains_key(&id));
+
+    let mut unread: Vec<&mut Examined> = evidence.servers.values_mut().filter(|server| is_unread(server)).collect();
+    if let [server] = &mut unread[..]
+        && server.concerns == [Concern::NoLeader]
+        && are_all_found
+    {
+        **server = Examined { leads: true, ..Concern::TakesNoClients.into() };
+    }
+}
+
+fn millis(time: Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
 async fn each<T, U: Send + 'static, F: Future<Output = U> + Send + 'static>(
@@ -145,13 +167,18 @@ async fn figures(contact: &Contact, limit: Duration) -> Own {
 
 /// A check of the root's version goes to every disk like any write, whether it succeeds or not, and changes nothing.
 /// Returns whether it was answered in time.
-async fn write_once(options: Options, limit: Duration) -> bool {
-    let (client, _events) = start(options);
-    let check = Request::Check { path: path::ROOT.into(), version: -1 };
-    let answer = timeout(limit, client.request(Request::Multi { ops: vec![check] })).await;
+async fn write_once(places: Vec<Options>, limit: Duration) -> bool {
+    for options in places.into_iter().take(2) {
+        let (client, _events) = start(options);
+        let check = Request::Check { path: path::ROOT.into(), version: -1 };
+        let answer = timeout(limit, client.request(Request::Multi { ops: vec![check] })).await;
 
-    client.close(limit.min(RETRY * 5)).await;
-    answer.is_ok()
+        client.close(limit.min(RETRY * 5)).await;
+        if answer.is_ok() {
+            return true;
+        }
+    }
+    false
 }
 
 impl Serving {
@@ -169,12 +196,14 @@ impl Serving {
         (examined, has_written)
     }
 
-    /// A server that applies a write and syncs nothing for a second has a disk that hangs.
+    /// The same rule as in a checkup: the disk must complete a write within [`LONGEST_SYNC`].
     async fn watch_disk(&self, mut examined: Examined, before: Option<Counters>, limit: Duration) -> (Examined, bool) {
         let (mut has_written, mut concern) = (false, Concern::NoRecentWrite);
         for pause in PAUSES {
             if has_written {
-                concern = Concern::DiskWaits(u64::try_from(pause.as_millis()).unwrap_or(u64::MAX));
+                concern = Concern::DiskWaits(millis(pause));
+            } else if pause == LONGEST_SYNC {
+                break;
             }
             sleep(pause).await;
             has_written |= self.zxid(limit).await.is_some_and(|zxid| zxid > self.status.zxid);
@@ -183,6 +212,8 @@ impl Serving {
             match self.contact.counters(limit).await {
                 Ok(now) if now.syncs > before.syncs => {
                     examined.sync_us = now.mean_sync_us_since(before);
+                    let slow = examined.sync_us.map(Duration::from_micros).filter(|took| *took > LONGEST_SYNC);
+                    examined.concerns.extend(slow.map(|took| Concern::DiskWaits(millis(took))));
                     return (examined, has_written || self.zxid(limit).await > Some(self.status.zxid));
                 }
                 Ok(_) => {}

@@ -65,15 +65,30 @@ impl Identity {
 
         let identity = match Identity::by_conf(address, tls.clone(), limit).await {
             Some(identity) => identity,
-            None => Identity::by_session(address, options, limit).await.ok_or(IdentityError::Hidden)?,
+            None => match Identity::by_session(address, options, limit).await {
+                Some(identity) => identity,
+                None if is_zebu => return Identity::by_checkup(address, tls, limit).await.ok_or(IdentityError::Hidden),
+                None => return Err(IdentityError::Hidden),
+            },
         };
         if !(identity.is_standalone && is_zebu) {
             return Ok(identity);
         }
 
-        let answer = timeout(limit, four_letter_word(address.clone(), tls, checkup::WORD)).await;
-        let checkup = answer.ok().and_then(|text| serde_json::from_str(&text.ok()?).ok());
-        Ok(identity.with_id_of(checkup, address))
+        Ok(identity.with_id_of(ask_checkup(address, tls, limit).await, address))
+    }
+
+    /// For a Zebu server that allows neither `conf` nor a session. It tells its id, but no addresses.
+    async fn by_checkup(address: &HostPort, tls: Option<ClientTls>, limit: Duration) -> Option<Identity> {
+        let id = ask_checkup(address, tls, limit).await?.server;
+        Some(Identity {
+            id,
+            members: None,
+            client_port: None,
+            timeouts: None,
+            is_standalone: false,
+            has_only_voters: false,
+        })
     }
 
     /// Asks a client port with `conf` only.
@@ -165,6 +180,12 @@ impl Identity {
         let id = checkup.map_or(self.id, |checkup| checkup.server);
         Identity { id, members: Some(alone(id, address)), ..self }
     }
+}
+
+/// Has a client port check itself. `None` if it doesn't answer, or is Apache's.
+pub async fn ask_checkup(address: &HostPort, tls: Option<ClientTls>, limit: Duration) -> Option<Checkup> {
+    let answer = timeout(limit, four_letter_word(address.clone(), tls, checkup::WORD)).await;
+    serde_json::from_str(&answer.ok()?.ok()?).ok()
 }
 
 fn has_dynamic_members(file: &str) -> bool {

@@ -1,10 +1,11 @@
-//! Counts the requests of each client and for each path, but only while somebody asks for the result.
+//! Counts the requests of each client and for each path, and the sessions of each host, but only while somebody asks for the result.
 
 use bytes::Bytes;
 use parking_lot::Mutex;
 use std::borrow::Borrow;
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::hash::Hash;
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 use zebu_live::applications::{Activity, Busy};
@@ -25,6 +26,9 @@ const MAX_COUNTED: usize = 1024;
 
 /// The most clients or paths in an answer.
 const MAX_LISTED: usize = 30;
+
+/// The most expired sessions that an answer names.
+const MAX_EXPIRED: usize = 200;
 
 /// Longer paths count by their start.
 const MAX_PATH_LENGTH: usize = 256;
@@ -52,6 +56,9 @@ struct Window {
     all: Counts,
     clients: Top<SessionId>,
     paths: Top<String>,
+    hosts: Top<String>,
+    expired: u64,
+    latest_expired: VecDeque<SessionId>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -81,12 +88,39 @@ impl ActivityCounter {
             other => Vec::from_iter(other.as_ref().and_then(counted_path)),
         };
 
+        self.update(now, |current| {
+            current.all.add(counts);
+            current.clients.add(&session, counts);
+            paths.iter().for_each(|path| current.paths.add(path.as_str(), counts));
+        });
+    }
+
+    /// Counts a new session of a host.
+    pub fn count_opened(&self, host: IpAddr, now: Instant) {
+        let one_write = Counts { reads: 0, writes: 1 };
+        self.update(now, |current| current.hosts.add(host.to_canonical().to_string().as_str(), one_write));
+    }
+
+    /// Counts a session that this server has expired.
+    pub fn count_expired(&self, session: SessionId, now: Instant) {
+        self.update(now, |current| {
+            current.expired += 1;
+            current.latest_expired.push_front(session);
+            current.latest_expired.truncate(MAX_EXPIRED);
+        });
+    }
+
+    fn update(&self, now: Instant, change: impl FnOnce(&mut Window)) {
+        if !self.is_on() {
+            return;
+        }
+
         let mut guard = self.windows.lock();
         guard.take_if(|windows| now > windows.asked_at + LINGER);
-        let Some(Windows { current, .. }) = &mut *guard else { return self.is_on.store(false, Relaxed) };
-        current.all.add(counts);
-        current.clients.add(&session, counts);
-        paths.iter().for_each(|path| current.paths.add(path.as_str(), counts));
+        match &mut *guard {
+            Some(windows) => change(&mut windows.current),
+            None => self.is_on.store(false, Relaxed),
+        }
     }
 
     /// The counts of the last seconds, and the transaction that was `applied` when they began. The first question starts
@@ -115,6 +149,9 @@ impl ActivityCounter {
             writes: both.all.writes,
             clients: both.clients.busiest_with(current.clients),
             paths: both.paths.busiest_with(current.paths),
+            hosts: both.hosts.busiest_with(current.hosts),
+            expired: both.expired + current.expired,
+            latest_expired: current.latest_expired.into_iter().chain(both.latest_expired).take(MAX_EXPIRED).collect(),
         };
         (activity, both.after)
     }
@@ -122,7 +159,16 @@ impl ActivityCounter {
 
 impl Window {
     fn new(since: Instant, after: Zxid) -> Window {
-        Window { since, after, all: Counts::default(), clients: Top(HashMap::new()), paths: Top(HashMap::new()) }
+        Window {
+            since,
+            after,
+            all: Counts::default(),
+            clients: Top(HashMap::new()),
+            paths: Top(HashMap::new()),
+            hosts: Top(HashMap::new()),
+            expired: 0,
+            latest_expired: VecDeque::new(),
+        }
     }
 }
 

@@ -168,7 +168,12 @@ pub(super) fn carry_out(
                 records.clear();
                 return Some(reason);
             }
-            Effect::Report(note) => log_note(&note, &context.trace),
+            Effect::Report(note) => {
+                if let ProtocolEvent::SessionExpired { session } = note {
+                    context.activity.count_expired(session, std::time::Instant::now());
+                }
+                log_note(&note, &context.trace);
+            }
         }
     }
     None

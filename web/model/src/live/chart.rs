@@ -219,7 +219,7 @@ mod tests {
         let chart = Past { t: &t, chronicle: &chronicle, span: 0..85_000, cursor: 65_000, now_ms: 85_000 }
             .chart(&|_| String::new());
         let totals: Vec<&str> = chart.series.iter().map(|series| series.totals[0].as_str()).collect();
-        assert_eq!(totals, ["up to 100", "unknown", "0 seen", "0 seen", "unknown", "unknown", "unknown"]);
+        assert_eq!(totals, ["highest: 100", "unknown", "0 seen", "0 seen", "unknown", "unknown", "unknown"]);
         assert_eq!((chart.series[0].current.as_str(), chart.series[0].unknown.first()), ("50", Some(&(0..60_000))));
     }
 }

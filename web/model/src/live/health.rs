@@ -7,7 +7,7 @@ use zebu_core::id::ServerId;
 use zebu_core::stream::{Mirror, Presence};
 use zebu_core::typed::view::{DisplayState, ServerView, WorldView};
 use zebu_live::checkup::Resource;
-use zebu_live::health::{Answer, Concern, Finding, Health, ServerHealth, StopVerdict, WriteState};
+use zebu_live::health::{Caveat, Concern, Finding, Health, ServerHealth, StopVerdict, WriteState};
 
 /// A disk that takes so many microseconds for a write stands out.
 const SLOW_SYNC_US: u64 = 100_000;
@@ -68,13 +68,34 @@ pub struct Card {
     /// What is wrong, or could not be checked.
     pub remarks: Vec<String>,
     /// `None` for a server that is down, and in the past.
-    pub can_stop: Option<Answer>,
+    pub can_stop: Option<StopVerdict>,
 }
 
 /// The cards of a moment. Only the present has a `health`.
 pub fn cards(t: &Texts, mirror: &Mirror, view: &WorldView, health: Option<&Health>) -> Vec<Card> {
     let card = |server: &ServerView| card(t, mirror, server, health.and_then(|health| health.server(server.id)));
-    view.servers.iter().map(card).collect()
+    let mut cards: Vec<Card> = view.servers.iter().map(card).collect();
+
+    let mut said = Vec::new();
+    for card in &mut cards {
+        card.remarks.retain(|remark| !said.contains(remark));
+        said.extend_from_slice(&card.remarks);
+    }
+    cards
+}
+
+/// What the programs or settings of the servers hide. It stands once, below the cards.
+pub fn unchecked(t: &Texts, health: &Health) -> Vec<String> {
+    let mut hidden = Vec::new();
+    for ServerHealth { server, concerns, .. } in &health.servers {
+        let concerns = concerns.iter().filter(|concern| is_hidden(concern));
+        hidden.extend(concerns.map(|concern| Finding { server: *server, concern: concern.clone() }));
+    }
+    findings(t, &hidden)
+}
+
+fn is_hidden(concern: &Concern) -> bool {
+    matches!(concern, Concern::Disabled(_) | Concern::NoFigures)
 }
 
 fn card(t: &Texts, mirror: &Mirror, server: &ServerView, health: Option<&ServerHealth>) -> Card {
@@ -117,13 +138,14 @@ fn card(t: &Texts, mirror: &Mirror, server: &ServerView, health: Option<&ServerH
             (Key::HealthClients, sample.map(|sample| sample.connections.to_string()), false),
         ],
         remarks: shortage.into_iter().chain(remarks(t, mirror, id, concerns)).collect(),
-        can_stop: health.filter(|_| presence != Presence::Down).map(|health| health.verdict.answer()),
+        can_stop: health.filter(|_| presence != Presence::Down).map(|health| health.verdict.clone()),
     }
 }
 
 /// Whether the server is of no use for a quorum now.
 fn is_grave(concern: &Concern) -> bool {
-    concern.is_fault() && !matches!(concern, Concern::OtherVoters(_) | Concern::CannotReach(_))
+    concern.is_fault()
+        && !matches!(concern, Concern::OtherVoters(_) | Concern::CannotReach(_) | Concern::HandshakeFails(_))
 }
 
 fn role(t: &Texts, presence: Presence, server: &ServerView) -> String {
@@ -144,26 +166,53 @@ fn remarks(t: &Texts, mirror: &Mirror, server: ServerId, concerns: &[Concern]) -
     }
 
     // The role says some of them, and the headline has one remedy for all servers.
-    let is_news = |concern: &&Concern| !matches!(concern, Concern::Down | Concern::NoLeader | Concern::NoRecentWrite);
-    concerns.iter().filter(is_news).map(|concern| finding(t, &Finding { server, concern: concern.clone() })).collect()
+    let is_said = |concern| matches!(concern, &(Concern::Down | Concern::NoLeader | Concern::NoRecentWrite));
+    let news = concerns.iter().filter(|concern| !is_said(concern) && !is_hidden(concern));
+    findings(t, &news.map(|concern| Finding { server, concern: concern.clone() }).collect::<Vec<_>>())
 }
 
-/// The reason for the answer to "Can I stop this server now?".
-pub fn verdict(t: &Texts, verdict: &StopVerdict) -> Vec<String> {
+/// The reason for the answer to "Can I stop this server now?", and what a "yes" doesn't cover.
+pub fn verdict(t: &Texts, ServerHealth { verdict, caveats, .. }: &ServerHealth) -> Vec<String> {
     let (key, servers) = match verdict {
         StopVerdict::Observer => (Key::StopObserver, &[][..]),
         StopVerdict::QuorumRemains(ids) => (Key::StopRemains, &ids[..]),
         StopVerdict::Election(ids) => (Key::StopElection, &ids[..]),
+        StopVerdict::AlreadyOut => (Key::StopAlreadyOut, &[][..]),
         StopVerdict::Indispensable => (Key::StopIndispensable, &[][..]),
         StopVerdict::TooFew(_) => (Key::StopTooFew, &[][..]),
         StopVerdict::Unchecked(_) => (Key::StopUnchecked, &[][..]),
         StopVerdict::NoMembers => (Key::StopNoMembers, &[][..]),
     };
-    let findings = verdict.findings().iter().map(|one| finding(t, one));
-    [t.fill(key, &[("servers", &t.servers(servers))])].into_iter().chain(findings).collect()
+
+    let mut sentences = vec![t.fill(key, &[("servers", &t.servers(servers))])];
+    sentences.extend(findings(t, verdict.findings()));
+    sentences.extend(caveats.iter().map(|one| caveat(t, one)));
+    sentences
 }
 
-fn finding(t: &Texts, Finding { server, concern }: &Finding) -> String {
+fn caveat(t: &Texts, caveat: &Caveat) -> String {
+    match caveat {
+        Caveat::SlowDisk { server, ms } => t.fill(Key::CaveatSlowDisk, &[("id", server), ("time", &length(t, *ms))]),
+        Caveat::RoomForClients => t.t(Key::CaveatRoom),
+        Caveat::LargeMessages => t.t(Key::CaveatLargeMessages),
+        Caveat::Handshakes(ids) => t.fill(Key::CaveatHandshakes, &[("servers", &t.servers(ids))]),
+    }
+}
+
+/// A sentence for each finding. Those about what could not be checked name all servers to which they apply.
+fn findings(t: &Texts, all: &[Finding]) -> Vec<String> {
+    let mut sentences = Vec::new();
+    for one in all {
+        let alike = all.iter().filter(|other| other.concern == one.concern);
+        let sentence = finding(t, one, &alike.map(|other| other.server).collect::<Vec<_>>());
+        if !sentences.contains(&sentence) {
+            sentences.push(sentence);
+        }
+    }
+    sentences
+}
+
+fn finding(t: &Texts, Finding { server, concern }: &Finding, alike: &[ServerId]) -> String {
     let (key, detail) = match concern {
         Concern::Down => (Key::ConcernDown, String::new()),
         Concern::NoLeader => (Key::ConcernNoLeader, String::new()),
@@ -175,6 +224,7 @@ fn finding(t: &Texts, Finding { server, concern }: &Finding) -> String {
         Concern::DiskFails => (Key::ConcernDiskFails, String::new()),
         Concern::LacksFiles => (Key::ConcernLacksFiles, String::new()),
         Concern::CannotReach(other) => (Key::ConcernCannotReach, other.to_string()),
+        Concern::HandshakeFails(other) => (Key::ConcernHandshakeFails, other.to_string()),
         Concern::OtherVoters(ids) => (Key::ConcernOtherVoters, t.ids(ids)),
         Concern::NotFound => (Key::ConcernNotFound, String::new()),
         Concern::NoAnswer => (Key::ConcernNoAnswer, String::new()),
@@ -182,8 +232,9 @@ fn finding(t: &Texts, Finding { server, concern }: &Finding) -> String {
         Concern::NoFigures => (Key::ConcernNoFigures, String::new()),
         Concern::NoRecentWrite => (Key::ConcernNoRecentWrite, String::new()),
         Concern::LinksUnchecked => (Key::ConcernLinksUnchecked, String::new()),
+        Concern::TakesNoClients => (Key::ConcernTakesNoClients, String::new()),
     };
-    capital(&t.fill(key, &[("id", server), ("what", &detail)]))
+    capital(&t.fill(key, &[("id", server), ("servers", &t.servers(alike)), ("what", &detail)]))
 }
 
 fn length(t: &Texts, ms: u64) -> String {

@@ -2,10 +2,47 @@
 
 use crate::texts::{Key, Texts};
 use zebu_core::protocol_event::StandDown;
-use zebu_live::incidents::{Entry, Event, Incident, Kind, Stall, Writes};
+use zebu_live::incidents::{Cause, Entry, Event, Incident, Kind, Stall, Writes};
+
+/// What users have felt, and why.
+pub fn title(t: &Texts, incident: &Incident) -> String {
+    let what = match (harm(t, incident), &incident.cause) {
+        (Some(harm), Some(why)) => t.fill(Key::IncidentBecause, &[("harm", &harm), ("cause", &cause(t, why))]),
+        (Some(harm), None) => harm,
+        (None, _) => kind(t, incident),
+    };
+
+    if incident.expired == 0 || incident.kind == Kind::Expiry {
+        return what;
+    }
+    t.fill(Key::IncidentAndExpired, &[("what", &what), ("n", &incident.expired)])
+}
+
+/// `None` unless writes were seen to fail or wait.
+fn harm(t: &Texts, incident: &Incident) -> Option<String> {
+    let least_ms = incident.least_ms.unwrap_or(0);
+    let key = match (incident.writes, incident.to_ms) {
+        (Writes::LeaderStayed | Writes::Unknown, _) => return None,
+        (Writes::Waited, None) => Key::IncidentStalling,
+        (Writes::Waited, Some(_)) => Key::IncidentHarmWaited,
+        (Writes::Failed | Writes::NoneCommitted | Writes::FailedAtMost, None) => Key::IncidentHarmFailing,
+        (Writes::Failed | Writes::NoneCommitted, Some(_)) if least_ms > 0 => Key::IncidentHarmFailed,
+        (Writes::Failed | Writes::NoneCommitted | Writes::FailedAtMost, Some(_)) => Key::IncidentHarmPaused,
+    };
+    Some(t.fill(key, &[("time", &at_least(t, least_ms))]))
+}
+
+fn cause(t: &Texts, cause: &Cause) -> String {
+    match cause {
+        Cause::Gone(ids) => t.fill(Key::IncidentCauseGone, &[("servers", &t.servers(ids))]),
+        Cause::Disks(ids) => t.fill(Key::IncidentCauseDisks, &[("servers", &t.servers(ids))]),
+        Cause::Reconfiguration => t.t(Key::IncidentCauseReconfiguration),
+        Cause::Contact(id) => t.fill(Key::IncidentCauseContact, &[("id", id)]),
+    }
+}
 
 /// What kind of incident it was.
-pub fn title(t: &Texts, incident: &Incident) -> String {
+pub fn kind(t: &Texts, incident: &Incident) -> String {
     match &incident.kind {
         Kind::Election { leader, epoch } => t.fill(Key::IncidentElection, &[("id", leader), ("epoch", epoch)]),
         Kind::NoLeader if incident.writes == Writes::Unknown => t.t(Key::IncidentNoAnswer),
@@ -80,9 +117,7 @@ pub fn writes(t: &Texts, incident: &Incident, from: &str, now_ms: i64) -> String
         (Writes::NoneCommitted, Some(_)) => (Key::IncidentWritesNone, least_ms),
         (Writes::FailedAtMost, Some(_)) => (Key::IncidentWritesPartlySeen, 0),
     };
-    // A lower bound must not be rounded up.
-    let time = length(t, if ms >= 1000 { ms - ms % 100 } else { ms });
-    let certain = t.fill(key, &[("time", &time), ("from", &from)]);
+    let certain = t.fill(key, &[("time", &at_least(t, ms)), ("from", &from)]);
 
     // The leader may have gone on with the other servers, so the earlier part is not certain.
     let earlier_ms = incident.from_ms.saturating_sub(incident.first.at_ms);
@@ -107,6 +142,16 @@ pub fn absence(t: &Texts, incident: &Incident) -> String {
         }
         None => t.fill(Key::PastBack, &[("time", &length(t, ms))]),
     }
+}
+
+/// An age in whole seconds, so that it doesn't flicker.
+pub fn age(t: &Texts, ms: i64) -> String {
+    if ms < 120_000 { t.fill(Key::TimeS, &[("n", &(ms.max(0) / 1000))]) } else { length(t, ms) }
+}
+
+/// A lower bound must not be rounded up.
+fn at_least(t: &Texts, ms: i64) -> String {
+    length(t, if ms >= 1000 { ms - ms % 100 } else { ms })
 }
 
 /// A length of time from milliseconds to hours.

@@ -15,6 +15,9 @@ pub const PROBE: &str = "live/probe";
 /// After so many milliseconds, for example in a hidden tab, an answer about the health is no longer shown.
 const HEALTH_HOLDS_MS: f64 = 5000.0;
 
+/// The same while the next answer is overdue. An examination that waits for a silent server takes three seconds.
+const HEALTH_OVERDUE_MS: f64 = 7000.0;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Topic {
     Health,
@@ -59,7 +62,8 @@ pub struct Lookups {
 struct Request {
     address: String,
     is_under_way: bool,
-    /// When it was last seen under way, by the browser's clock.
+    /// When it was sent, and when it was last seen under way, by the browser's clock.
+    sent_at: f64,
     busy_at: f64,
 }
 
@@ -70,6 +74,9 @@ impl Lookups {
         let request = &mut self.requests[topic as usize];
         if request.is_under_way {
             request.busy_at = now_ms;
+            if topic == Topic::Health && now_ms - request.sent_at > HEALTH_OVERDUE_MS {
+                self.health = None;
+            }
             return None;
         }
 
@@ -84,7 +91,7 @@ impl Lookups {
 
         let is_due = address != request.address || now_ms - request.busy_at >= every_ms;
         is_due.then(|| {
-            *request = Request { address: address.clone(), is_under_way: true, busy_at: now_ms };
+            *request = Request { address: address.clone(), is_under_way: true, sent_at: now_ms, busy_at: now_ms };
             address
         })
     }
@@ -180,6 +187,16 @@ mod tests {
     }
 
     #[test]
+    fn the_last_health_is_dropped_while_the_next_is_overdue() {
+        let mut lookups = Lookups { health: Some(Err(Unknown::Denied)), ..Lookups::default() };
+        let is_shown = [0.0, 4000.0, 8000.0].map(|now_ms| {
+            lookups.due(Topic::Health, Some(Question { address: "a".into(), every_ms: 1000.0 }), now_ms);
+            lookups.health.is_some()
+        });
+        assert_eq!(is_shown, [true, true, false]);
+    }
+
+    #[test]
     fn a_missing_leader_is_known_only_until_the_answer_about_the_election() {
         let server = ServerId(1);
         let with = |kind| {
@@ -195,6 +212,7 @@ mod tests {
                 sessions: Vec::new(),
                 expired: 0,
                 first_expiry_ms: None,
+                cause: None,
             };
             let chronicle = Chronicle { incidents: vec![incident], ..Chronicle::default() };
             Lookups { incidents: Some(Ok(Rc::new(chronicle))), ..Lookups::default() }

@@ -1,15 +1,15 @@
 //! The view of applications: the queue of each lock, and the busiest clients and paths.
 
-use super::{client, gap, list, remark};
+use super::{client, gap, list, named, remark, shown_ms};
 use crate::widgets::Button;
 use yew::prelude::*;
 use zebu_core::stream::{Mirror, Presence};
 use zebu_core::tree::Tree;
 use zebu_lab_model::action::{Action, LiveAction};
-use zebu_lab_model::live::wording as live;
+use zebu_lab_model::live::{incidents, wording as live};
 use zebu_lab_model::state::State;
 use zebu_lab_model::texts::{Key, Texts};
-use zebu_live::applications::{Applications, Rate};
+use zebu_live::applications::{Applications, HostSessions, Rate};
 use zebu_live::locks::{self, Contender, Lock, Locks, Wish};
 use zebu_live::unknown::Gathered;
 
@@ -19,28 +19,39 @@ pub fn view(state: &State) -> Html {
         Some(Some(Ok(all))) => present(t, all),
         Some(Some(Err(why))) => vec![gap(live::unknown(t, why))],
         Some(None) => vec![remark(t.t(Key::LiveReading))],
-        None => state.playback.mirror().map(|mirror| past(t, mirror)).unwrap_or_default(),
+        None => state.playback.mirror().map(|mirror| past(t, mirror, shown_ms(state))).unwrap_or_default(),
     };
     html! { <div class="live-page applications" data-testid="applications">{ sections }</div> }
 }
 
 fn present(t: &Texts, all: &Applications) -> Vec<Html> {
     let locks = all.locks.as_ref().map_or_else(|why| vec![gap(live::unknown(t, why))], |locks| queues(t, locks));
-    let clients = bars(t, &all.clients, all.is_counting, Key::AppsPathsPartly, &|of| client(t, of));
-    let paths = bars(t, &all.paths, all.is_counting, Key::AppsPathsPartly, &|path| path_button(path));
-    let below = all.below.as_ref().map(|path| gap(t.fill(Key::AppsBelow, &[("path", path)])));
-    below
-        .into_iter()
-        .chain([
-            section(t, "locks", Key::AppsLocks, locks),
-            section(t, "clients", Key::AppsClients, clients),
-            section(t, "paths", Key::AppsPaths, paths),
-        ])
-        .collect()
+    let mut sections = Vec::from_iter(all.below.as_ref().map(|path| gap(t.fill(Key::AppsBelow, &[("path", path)]))));
+    sections.push(section(t, "locks", Key::AppsLocks, locks));
+    if !all.hosts.is_empty() {
+        sections.push(section(t, "hosts", Key::AppsHosts, vec![hosts(t, &all.hosts)]));
+    }
+
+    sections.push(section(t, "clients", Key::AppsClients, bars(t, &all.clients, all.is_counting, &|of| client(t, of))));
+    // The same remarks would follow.
+    if !all.paths.entries.is_empty() || all.paths.gaps != all.clients.gaps {
+        let paths = bars(t, &all.paths, all.is_counting, &|path| path_button(path));
+        sections.push(section(t, "paths", Key::AppsPaths, paths));
+    }
+    sections
+}
+
+fn hosts(t: &Texts, all: &[HostSessions]) -> Html {
+    let highest = all.first().map_or(1.0, |first| first.opened + first.expired);
+    let row = |one: &HostSessions| {
+        let name = named(one.host.clone().unwrap_or_else(|| t.t(Key::LiveClientNoAddress)), String::new());
+        bar(t, name, &[("writes", Key::AppsOpened, one.opened), ("expired", Key::AppsExpired, one.expired)], highest)
+    };
+    list("busy-list", all.iter().map(row).collect())
 }
 
 /// A stream has the ephemeral znodes of each moment, but no addresses and no reads.
-fn past(t: &Texts, mirror: &Mirror) -> Vec<Html> {
+fn past(t: &Texts, mirror: &Mirror, at_ms: i64) -> Vec<Html> {
     let complete = mirror
         .servers
         .iter()
@@ -50,16 +61,18 @@ fn past(t: &Texts, mirror: &Mirror) -> Vec<Html> {
     });
 
     let locks = match newest {
-        Some(server) => queues(t, &named_locks(&server.tree)),
+        Some(server) => queues(t, &named_locks(&server.tree, at_ms)),
         None => vec![gap(t.t(Key::AppsLocksNotKept))],
     };
     vec![section(t, "locks", Key::AppsLocks, locks), gap(t.t(Key::AppsOnlyNow))]
 }
 
-fn named_locks(tree: &Tree) -> Locks {
+fn named_locks(tree: &Tree, at_ms: i64) -> Locks {
     let mut all = locks::listed(locks::in_tree(tree));
     for contender in all.locks.iter_mut().flat_map(|lock| &mut lock.contenders) {
-        contender.name = tree.get(&contender.path).and_then(|znode| locks::name_in(znode.data_slice()?));
+        let znode = tree.get(&contender.path);
+        contender.name = znode.and_then(|znode| locks::name_in(znode.data_slice()?));
+        contender.age_ms = znode.map(|znode| at_ms.saturating_sub(znode.stat().ctime));
     }
     all
 }
@@ -108,28 +121,42 @@ fn contender(t: &Texts, contender: &Contender, is_uncertain: bool) -> Html {
         (Wish::Exclusive | Wish::Leadership | Wish::Lease, false) => Key::AppsWaits,
     });
     let words = contender.name.as_ref().map_or_else(|| state.clone(), |name| format!("{state} · {name}"));
-    html! { <li class={if contender.holds { "is-holder" } else { "is-waiting" }}><p>{ words }</p>{ client(t, &contender.client) }</li> }
+    let age = contender.age_ms.map(|ms| t.fill(Key::AppsAge, &[("time", &incidents::age(t, ms))]));
+    html! {
+        <li class={if contender.holds { "is-holder" } else { "is-waiting" }}>
+            <p>{ words }</p>
+            { client(t, &contender.client) }
+            <small class="lock-age">{ age }</small>
+        </li>
+    }
 }
 
-fn bars<T>(t: &Texts, all: &Gathered<Rate<T>>, is_counting: bool, partly: Key, name: &dyn Fn(&T) -> Html) -> Vec<Html> {
+fn bars<T>(t: &Texts, all: &Gathered<Rate<T>>, is_counting: bool, name: &dyn Fn(&T) -> Html) -> Vec<Html> {
     let highest = all.entries.first().map_or(1.0, Rate::total);
-    let rows = all.entries.iter().map(|rate| bar(t, name(&rate.of), [rate.reads, rate.writes, rate.packets], highest));
+    let rows = all.entries.iter().map(|rate| {
+        let rates = [
+            ("reads", Key::AppsReads, rate.reads),
+            ("writes", Key::AppsWrites, rate.writes),
+            ("packets", Key::AppsPackets, rate.packets),
+        ];
+        bar(t, name(&rate.of), &rates, highest)
+    });
 
     let mut parts = vec![list("busy-list", rows.collect())];
     if is_counting || (all.entries.is_empty() && all.gaps.is_empty()) {
         parts.push(remark(t.t(if is_counting { Key::AppsCounting } else { Key::AppsIdle })));
     }
-    parts.extend(live::gaps(t, &all.gaps, partly).into_iter().map(gap));
+    parts.extend(live::gaps(t, &all.gaps, Key::AppsPathsPartly).into_iter().map(gap));
     parts
 }
 
-fn bar(t: &Texts, name: Html, rates: [f64; 3], highest: f64) -> Html {
-    let names = [("reads", Key::AppsReads), ("writes", Key::AppsWrites), ("packets", Key::AppsPackets)];
-    let kinds = || names.into_iter().zip(rates).filter(|(_, rate)| *rate > 0.0);
+/// Each rate comes with its class and its text.
+fn bar(t: &Texts, name: Html, rates: &[(&'static str, Key, f64)], highest: f64) -> Html {
+    let kinds = || rates.iter().copied().filter(|(_, _, rate)| *rate > 0.0);
     let number = |rate: f64| if rate < 10.0 { format!("{rate:.1}") } else { format!("{rate:.0}") };
-    let words: Vec<String> = kinds().map(|((_, key), rate)| t.fill(key, &[("n", &number(rate))])).collect();
+    let words: Vec<String> = kinds().map(|(_, key, rate)| t.fill(key, &[("n", &number(rate))])).collect();
     let pieces = kinds()
-        .map(|((class, _), rate)| html! { <i {class} style={format!("width:{:.1}%", rate / highest * 100.0)}></i> });
+        .map(|(class, _, rate)| html! { <i {class} style={format!("width:{:.1}%", rate / highest * 100.0)}></i> });
 
     html! { <li>{ name }<span class="busy-rate">{ words.join(" · ") }</span><div class="busy-bar">{ pieces.collect::<Html>() }</div></li> }
 }

@@ -1,11 +1,13 @@
 //! The bar above the stage, and what a simulation of real servers assumes.
 
+use super::{no_news, shown_ms};
 use crate::browser;
 use crate::widgets::{Button, Dispatch};
 use yew::prelude::*;
 use zebu_core::sim::origin::Assumption;
 use zebu_lab_model::action::view_options::ViewAction;
 use zebu_lab_model::action::{Action, LiveAction, Panel, View};
+use zebu_lab_model::live::health::Tone;
 use zebu_lab_model::live::{assumptions, health, incidents, wording as words};
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::{Connection, Live};
@@ -85,11 +87,13 @@ impl Bar<'_> {
         let mut parts = Vec::new();
         match self.state.playback.mirror().filter(|_| !capture.steps.is_empty()) {
             Some(mirror) => {
-                let time = browser::live::time_of_day(
-                    capture.header.began_ms.wrapping_add_unsigned(self.state.view().at.millis()),
-                );
-                parts.push(if live.is_now() { self.present() } else { line("live-state", time + " UTC") });
-                parts.extend(self.buttons(live, self.state.playback.has_events()));
+                let time = browser::live::time_of_day(shown_ms(self.state));
+                parts.push(if live.is_now() || live.is_stale() {
+                    self.present()
+                } else {
+                    line("live-state", time + " UTC")
+                });
+                parts.extend(self.buttons(live));
                 if !live.is_stale() {
                     parts.push(line("live-figures", words::figures(t, mirror, live.has_controls())));
                 }
@@ -139,23 +143,23 @@ impl Bar<'_> {
     /// The view of health has the headline itself.
     fn present(&self) -> Html {
         let t = &self.state.texts;
-        match self.state.health().filter(|_| self.state.view_options.view != View::Health) {
-            Some(known) => {
-                let (tone, words) = health::headline(t, known);
-                html! { <p class="live-state" data-tone={tone.name()}>{ words }</p> }
-            }
+        let stale = no_news(self.state).map(|words| (Tone::Unknown, words));
+        let headline = stale.or_else(|| Some(health::headline(t, self.state.health()?)));
+        match headline.filter(|_| self.state.view_options.view != View::Health) {
+            Some((tone, words)) => html! { <p class="live-state" data-tone={tone.name()}>{ words }</p> },
             None => line("live-state", t.t(Key::LiveNow)),
         }
     }
 
-    /// Samples have too little for a replay or a simulation.
-    fn buttons(&self, live: &Live, has_stream: bool) -> Vec<Html> {
+    /// A replay and a simulation belong to the views of the protocol. Samples have too little for them.
+    fn buttons(&self, live: &Live) -> Vec<Html> {
+        let can_teach = self.state.playback.has_events() && !self.state.view_options.view.is_for_operators();
         let is_behind = !live.follows && !live.is_complete();
         let buttons = [
             (is_behind, "primary", (Key::LiveFollow, Key::LiveFollowTitle), LiveAction::Follow),
-            (!is_behind && has_stream, "", (Key::LiveReplay, Key::LiveReplayTitle), LiveAction::Replay),
+            (!is_behind && can_teach, "", (Key::LiveReplay, Key::LiveReplayTitle), LiveAction::Replay),
             (live.is_opened_file, "", (Key::LiveClose, Key::LiveCloseTitle), LiveAction::Open),
-            (has_stream, "", (Key::LiveWhatif, Key::LiveWhatifTitle), LiveAction::WhatIf),
+            (can_teach, "", (Key::LiveWhatif, Key::LiveWhatifTitle), LiveAction::WhatIf),
             (true, "", (Key::LiveExplore, Key::LiveExploreTitle), LiveAction::Explore),
         ];
         let offered = buttons.into_iter().filter(|(is_offered, ..)| *is_offered);
@@ -164,7 +168,8 @@ impl Bar<'_> {
     }
 
     fn last_incident(&self, live: &Live) -> Option<Html> {
-        let (t, incident) = (&self.state.texts, live.lookups.incidents.as_ref()?.as_ref().ok()?.incidents.first()?);
+        let (t, all) = (&self.state.texts, &live.lookups.incidents.as_ref()?.as_ref().ok()?.incidents);
+        let incident = all.iter().find(|one| one.is_outage() && one.to_ms.is_none()).or(all.first())?;
         let time = browser::live::date_and_time(incident.at_ms());
         let label = t.fill(Key::LiveLastIncident, &[("time", &time), ("what", &incidents::title(t, incident))]);
         Some(html! { <Button class="live-incident" {label} action={Action::View(ViewAction::Show(View::Incidents))}/> })

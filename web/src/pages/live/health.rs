@@ -1,6 +1,6 @@
 //! The first view of real servers: one headline, and one card for each server.
 
-use super::{gap, list, remark};
+use super::{gap, incidents, list, no_news, remark};
 use crate::widgets::{Button, Dispatch};
 use yew::prelude::*;
 use zebu_lab_model::action::{Action, LiveAction, Panel, Target};
@@ -9,29 +9,33 @@ use zebu_lab_model::live::wording as live;
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::Live;
 use zebu_lab_model::texts::{Key, Texts};
-use zebu_live::health::Answer;
+use zebu_live::health::{Answer, StopVerdict};
 
 pub fn view(state: &State, send: &Dispatch) -> Html {
     let (t, Some(mirror)) = (&state.texts, state.playback.mirror()) else { return Html::default() };
     let mut cards = health::cards(t, mirror, state.view(), state.health());
-    if state.live().is_some_and(Live::is_stale) {
+    let is_stale = state.live().is_some_and(Live::is_stale);
+    if is_stale {
         for card in &mut cards {
             card.tone = Tone::Unknown;
         }
     }
 
+    let unchecked = state.health().map(|health| health::unchecked(t, health)).unwrap_or_default();
     let card = |one| card(t, one, state.mode.takes_commands(), send);
     html! {
-        <div class="live-page health" data-testid="health">
+        <div class={classes!("live-page", "health", is_stale.then_some("is-stale"))} data-testid="health">
             { headline(state) }
             { list("health-cards", cards.into_iter().map(card).collect()) }
+            { for unchecked.into_iter().map(gap) }
+            { incidents::recent(state, send) }
         </div>
     }
 }
 
 fn headline(state: &State) -> Html {
-    if state.live().is_some_and(Live::is_stale) {
-        return html! { <h2 class="health-headline" data-tone="unknown">{ state.texts.t(Key::HealthStale) }</h2> };
+    if let Some(words) = no_news(state) {
+        return html! { <h2 class="health-headline" data-tone="unknown">{ words }</h2> };
     }
 
     let (t, Some(live)) = (&state.texts, state.live().filter(|live| live.is_now())) else {
@@ -81,15 +85,17 @@ fn card(t: &Texts, card: Card, has_controls: bool, send: &Dispatch) -> Html {
             <p class="health-host">{ card.host }</p>
             <dl>{ for card.figures.map(figure) }</dl>
             { for card.remarks.into_iter().map(|words| html! { <p class="health-remark">{ words }</p> }) }
-            if let Some(answer) = card.can_stop {
-                <p class="health-stop" data-answer={answer.name()}>{ t.t(stop_key(answer)) }</p>
+            if let Some(verdict) = &card.can_stop {
+                <p class={classes!("health-stop", (*verdict == StopVerdict::AlreadyOut).then_some("is-out"))}
+                    data-answer={verdict.answer().name()}>{ t.t(stop_key(verdict)) }</p>
             }
         </li>
     }
 }
 
-fn stop_key(answer: Answer) -> Key {
-    match answer {
+fn stop_key(verdict: &StopVerdict) -> Key {
+    match verdict.answer() {
+        Answer::Yes if *verdict == StopVerdict::AlreadyOut => Key::HealthStopRestart,
         Answer::Yes => Key::HealthStopYes,
         Answer::No => Key::HealthStopNo,
         Answer::Unknown => Key::HealthStopUnknown,

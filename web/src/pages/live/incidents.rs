@@ -1,18 +1,20 @@
 //! The view of incidents: a chart of hours, and a summary of each incident.
 
-use super::{client, facts, gap, list, remark};
+use super::{client, facts, gap, heading, list, named, remark};
 use crate::browser::live::{date_and_time, time_of_day};
 use crate::widgets::context::use_lab;
-use crate::widgets::{Button, chart};
+use crate::widgets::{Button, Dispatch, chart};
 use std::ops::Range;
 use std::rc::Rc;
 use yew::prelude::*;
 use zebu_core::id::ServerId;
-use zebu_lab_model::action::{Action, LiveAction};
+use zebu_lab_model::action::view_options::ViewAction;
+use zebu_lab_model::action::{Action, LiveAction, View};
 use zebu_lab_model::live::chart::Past;
 use zebu_lab_model::live::{incidents, wording as live};
 use zebu_lab_model::state::State;
 use zebu_lab_model::texts::{Key, Texts, capital};
+use zebu_live::client::{self, Client};
 use zebu_live::incidents::{AFTERMATH_MS, Chronicle, Entry, Incident, Kind, Writes};
 
 /// The lengths that the chart can zoom to, in minutes.
@@ -27,6 +29,15 @@ const SLACK_MS: i64 = 3000;
 /// The most incidents in the list.
 const LISTED: usize = 40;
 
+/// The most hosts of expired sessions on a card.
+const LISTED_HOSTS: usize = 12;
+
+/// The time that the chart of Health shows at most.
+const RECENT_MS: i64 = 15 * 60_000;
+
+/// The rows of that chart.
+const RECENT_ROWS: [&str; 4] = ["writes", "syncs", "lost", "expired"];
+
 pub fn view(state: &State) -> Html {
     let (t, Some(live)) = (&state.texts, state.live()) else { return Html::default() };
     let content = match &live.lookups.incidents {
@@ -40,6 +51,36 @@ pub fn view(state: &State) -> Html {
         None => remark(t.t(Key::LiveReading)),
     };
     html! { <div class="live-page incidents" data-testid="incidents">{ content }</div> }
+}
+
+/// The recent past for the view of health. A click leads to the incidents.
+pub fn recent(state: &State, send: &Dispatch) -> Html {
+    let Some(Ok(chronicle)) = state.live().and_then(|live| live.lookups.incidents.as_ref()) else {
+        return Html::default();
+    };
+    let (t, known) = (&state.texts, known_time(chronicle));
+    let span = span(known.start.max(known.end - RECENT_MS)..known.end, None);
+
+    let past = Past { t, chronicle, span, cursor: known.end, now_ms: known.end };
+    let mut chart = past.chart(&|time| clock(time, &past.span));
+    chart.series.retain(|series| RECENT_ROWS.contains(&series.key) && series.totals[0] != t.t(Key::PastUnknown));
+    if chart.series.is_empty() {
+        return Html::default();
+    }
+
+    let pick = send.reform(|_| Action::View(ViewAction::Show(View::Incidents)));
+    html! { <div class="health-recent">{ heading(t.t(Key::PastRecent)) }{ chart::view(&chart, &pick) }</div> }
+}
+
+fn known_time(chronicle: &Chronicle) -> Range<i64> {
+    let from_ms = chronicle.witnesses.iter().map(|witness| witness.from_ms).min().unwrap_or(0).max(0);
+    from_ms..chronicle.witnesses.iter().map(|witness| witness.to_ms).max().unwrap_or(0).max(from_ms)
+}
+
+/// A time of day on the axis of a chart. A long one has no seconds.
+fn clock(time: u64, span: &Range<i64>) -> String {
+    let digits = if span.end - span.start > 420_000 { 5 } else { 8 };
+    time_of_day(time.cast_signed()).chars().take(digits).collect()
 }
 
 #[derive(Properties, PartialEq)]
@@ -62,8 +103,7 @@ struct Choice {
 fn Incidents(props: &Props) -> Html {
     let (lab, choice) = (use_lab(), use_state(Choice::default));
     let (t, chronicle) = (&*lab.texts, &*props.chronicle);
-    let from_ms = chronicle.witnesses.iter().map(|witness| witness.from_ms).min().unwrap_or(0).max(0);
-    let now_ms = chronicle.witnesses.iter().map(|witness| witness.to_ms).max().unwrap_or(0).max(from_ms);
+    let Range { start: from_ms, end: now_ms } = known_time(chronicle);
     let past = Past {
         t,
         chronicle,
@@ -72,10 +112,9 @@ fn Incidents(props: &Props) -> Html {
         now_ms,
     };
 
-    let (chosen, digits) = (*choice, if past.span.end - past.span.start > 420_000 { 5 } else { 8 });
+    let chosen = *choice;
     let choose = Callback::from(move |next: Choice| choice.set(next));
     let pick = choose.reform(move |time: u64| Choice { cursor: Some(time.cast_signed()), ..chosen });
-    let clock = |time: u64| time_of_day(time.cast_signed()).chars().take(digits).collect();
 
     let shown: Vec<&Incident> = past.shown().collect();
     let newer = shown.iter().take_while(|incident| incident.from_ms > past.cursor).count();
@@ -94,7 +133,7 @@ fn Incidents(props: &Props) -> Html {
                     { show_button(t, props, past.cursor).unwrap_or_else(|| remark(t.t(Key::PastNotKept))) }
                 }
             </div>
-            { chart::view(&past.chart(&clock), &pick) }
+            { chart::view(&past.chart(&|time| clock(time, &past.span)), &pick) }
             if shown.is_empty() { { remark(t.t(Key::PastNone)) } }
             { list("incident-list", cards.collect()) }
             if shown.len() > LISTED { { remark(t.fill(Key::PastMore, &[("n", &(shown.len() - LISTED))])) } }
@@ -139,11 +178,21 @@ fn card(past: &Past<'_>, props: &Props, incident: &Incident, has_cursor: bool) -
         let sampled = if entry.is_sampled { format!(" ({})", t.t(Key::ServerSampled)) } else { String::new() };
         format!("{since}{} {}{sampled}", time_of_day(entry.at_ms), incidents::entry(t, entry))
     };
-    let mut rows = vec![(Key::PastFirst, seen(first))];
-    rows.extend(incident.parts.iter().map(|part| (Key::PastAlso, seen(part))));
-    if let Kind::Lost(_) = incident.kind {
-        rows.push((Key::PastEnd, incidents::absence(t, incident)));
+    let mut entries: Vec<&Entry> = incident.parts.iter().collect();
+    entries.insert(entries.partition_point(|part| part.at_ms < first.at_ms), first);
+    let labels = std::iter::once(Key::PastFirst).chain(std::iter::repeat(Key::PastAlso));
+    let mut rows: Vec<(Key, String)> = labels.zip(entries.into_iter().map(seen)).collect();
+    match incident.kind {
+        Kind::Lost(_) => rows.push((Key::PastEnd, incidents::absence(t, incident))),
+        Kind::Election { .. } | Kind::NoLeader if incident.writes != Writes::Unknown => {
+            rows.push((
+                if incident.to_ms.is_some() { Key::PastEnd } else { Key::PastAlso },
+                incidents::kind(t, incident),
+            ));
+        }
+        _ => {}
     }
+
     let (expired, count) = past.chronicle.expired_with(incident);
     if !matches!(incident.kind, Kind::Started(_)) {
         rows.push((Key::PastWritesFact, incidents::writes(t, incident, &time_of_day(incident.from_ms), past.now_ms)));
@@ -158,9 +207,18 @@ fn card(past: &Past<'_>, props: &Props, incident: &Incident, has_cursor: bool) -
                 { show_button(t, props, first.at_ms.saturating_sub(1)) }
             </header>
             { facts(t, rows) }
-            { list("incident-sessions", expired.into_iter().map(|session| html! { <li>{ client(t, session) }</li> }).collect()) }
+            { list("incident-sessions", by_host(t, &expired)) }
         </li>
     }
+}
+
+/// A host with several sessions stands once. Those with the most come first.
+fn by_host(t: &Texts, clients: &[&Client]) -> Vec<Html> {
+    let item = |(first, n): (&Client, usize)| match first.host().filter(|_| n > 1) {
+        Some(host) => html! { <li>{ named(host.into(), t.fill(Key::PastHost, &[("n", &n)])) }</li> },
+        None => html! { <li>{ client(t, first) }</li> },
+    };
+    client::count_by_host(clients.iter().copied()).into_iter().take(LISTED_HOSTS).map(item).collect()
 }
 
 fn sessions(past: &Past<'_>, incident: &Incident, count: usize) -> String {

@@ -9,10 +9,24 @@ pub mod server;
 mod value;
 pub mod znode;
 
+use crate::browser::live::time_of_day;
 use yew::prelude::*;
 use zebu_lab_model::live::wording as live;
+use zebu_lab_model::state::State;
 use zebu_lab_model::texts::{Key, Texts};
 use zebu_live::client::Client;
+
+/// The time of the picture, in milliseconds since 1970.
+fn shown_ms(state: &State) -> i64 {
+    let began_ms = state.live().map_or(0, |live| live.capture.borrow().header.began_ms);
+    began_ms.wrapping_add_unsigned(state.view().at.millis())
+}
+
+/// Says since when `zebu lab` is silent, if the page is meant to show the present.
+fn no_news(state: &State) -> Option<String> {
+    let time = state.live()?.is_stale().then(|| time_of_day(shown_ms(state)))?;
+    Some(state.texts.fill(Key::HealthStale, &[("time", &time.get(..8)?)]))
+}
 
 /// A sentence about what isn't known.
 fn gap(words: String) -> Html {
@@ -34,6 +48,10 @@ fn facts(t: &Texts, rows: Vec<(Key, String)>) -> Html {
 /// A client's address, with its session in small type.
 fn client(t: &Texts, client: &Client) -> Html {
     let (name, more) = live::client(t, client);
+    named(name, more)
+}
+
+fn named(name: String, more: String) -> Html {
     html! { <span class="live-client"><b>{ name }</b>{ " " }<small>{ more }</small></span> }
 }
 

@@ -16,7 +16,7 @@ use zebu_lab_model::state::live::{Connection, Live};
 const RETRY_MS: u32 = 1000;
 
 /// `zebu` answers a request for steps within a second. After so many milliseconds, it counts as silent.
-const MAX_SILENCE_MS: u32 = 10_000;
+const MAX_SILENCE_MS: u32 = 5000;
 
 /// The response to a request for the steps from a position.
 pub struct Polled {

@@ -10,7 +10,7 @@ use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::Live;
 use zebu_lab_model::texts::states::state_key;
 use zebu_lab_model::texts::{Key, Texts};
-use zebu_live::health::{Answer, StopVerdict};
+use zebu_live::health::Answer;
 
 /// The answer to "Can I stop this server now?". A server that is down has none.
 fn can_stop(state: &State, mirror: &Mirror, id: ServerId) -> Html {
@@ -20,15 +20,15 @@ fn can_stop(state: &State, mirror: &Mirror, id: ServerId) -> Html {
     }
 
     // Another server may have failed since the moment of the picture.
-    let verdict = state.health().and_then(|health| health.server(id)).map(|server| &server.verdict);
-    let answer = verdict.map_or(Answer::Unknown, StopVerdict::answer);
+    let known = state.health().and_then(|health| health.server(id));
+    let answer = known.map_or(Answer::Unknown, |server| server.verdict.answer());
     let key = match answer {
         Answer::Yes => Key::StopYes,
         Answer::No => Key::StopNo,
         Answer::Unknown => Key::StopUnknown,
     };
-    let reasons = match verdict {
-        Some(verdict) => health::verdict(t, verdict),
+    let reasons = match known {
+        Some(server) => health::verdict(t, server),
         None => vec![t.t(if is_now { Key::HealthChecking } else { Key::StopNotNow })],
     };
     html! {

@@ -11,9 +11,10 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 use zebu_client::client::HostPort;
-use zebu_live::health::StopVerdict;
+use zebu_live::health::{Caveat, Concern, StopVerdict};
 use zebu_protocol::config::Ensemble;
 use zebu_protocol::id::ServerId;
+use zebu_server::support::task;
 use zebu_server::tls::ClientTls;
 
 /// The server to stop, as the user has named it.
@@ -29,6 +30,7 @@ pub enum Target {
 pub struct CanStop {
     server: String,
     pub verdict: StopVerdict,
+    caveats: Vec<Caveat>,
 }
 
 /// The servers that are asked.
@@ -37,6 +39,8 @@ pub struct Inquiry {
     pub limit: Duration,
     /// Whether to make one write.
     pub probes: bool,
+    /// Whether the user has given the addresses. A server that refuses the default one may listen elsewhere.
+    pub has_addresses: bool,
 }
 
 type Found = BTreeMap<ServerId, (HostPort, Result<ServerStatus, StatusError>)>;
@@ -54,22 +58,59 @@ impl std::str::FromStr for Target {
 }
 
 impl Inquiry {
-    /// Finds the members, also those that are not listed, and judges.
+    /// Asks each server for its status.
+    ///
+    /// # Errors
+    /// A task has failed.
+    pub async fn status(&self, hosts: &[HostPort]) -> Result<EnsembleStatus, String> {
+        let ask = |host: &HostPort| task::spawn(ServerStatus::ask(host.clone(), self.tls.clone(), self.limit));
+        let asked: Vec<_> = hosts.iter().map(|host| (host.clone(), ask(host))).collect();
+
+        let mut servers = Vec::new();
+        for (host, status) in asked {
+            servers.push((host, status.await.map_err(|error| error.to_string())?));
+        }
+        Ok(EnsembleStatus { servers })
+    }
+
+    /// The answer, and the status on which it rests.
     ///
     /// # Errors
     /// The target is no member, or the servers belong to different ensembles.
-    pub async fn can_stop(&self, target: &Target, listed: &EnsembleStatus) -> Result<CanStop, String> {
+    pub async fn can_stop(&self, target: &Target, hosts: &[HostPort]) -> Result<(EnsembleStatus, CanStop), String> {
+        let mut status = self.status(hosts).await?;
+        let mut answer = self.judge(target, &status).await?;
+
+        // It may be in an election that is about to end.
+        if answer.verdict == StopVerdict::AlreadyOut {
+            tokio::time::sleep(self.limit).await;
+            status = self.status(hosts).await?;
+            answer = self.judge(target, &status).await?;
+        }
+        Ok((status, answer))
+    }
+
+    /// Finds the members, also those that are not listed, and judges.
+    async fn judge(&self, target: &Target, listed: &EnsembleStatus) -> Result<CanStop, String> {
         let name = match (target, listed.servers.first()) {
             (Target::Id(id), _) => format!("server {id}"),
             (Target::Address(address), _) | (Target::First, Some((address, _))) => address.to_string(),
             (Target::First, None) => return Err("no server is listed".into()),
         };
         let (mut found, members) = self.identify(listed).await?;
-        let Some(members) = members else { return Ok(CanStop { server: name, verdict: StopVerdict::NoMembers }) };
+        let Some(members) = members else {
+            let is_out = self.is_out_without_members(target, listed).await;
+            let verdict = if is_out { StopVerdict::AlreadyOut } else { StopVerdict::NoMembers };
+            return Ok(CanStop { server: name, verdict, caveats: Vec::new() });
+        };
 
         place_by_configuration(&mut found, &members, listed, self.tls.is_some());
-        self.find_unlisted(&mut found, &members, listed).await;
+        let silent = self.find_unlisted(&mut found, &members, listed).await;
+        // The user may know a server by another address than its line does.
         place_the_rest(&mut found, &members, listed);
+        for (id, server) in silent {
+            found.entry(id).or_insert(server);
+        }
 
         let id = match target {
             // `conf` calls a standalone server 0.
@@ -84,9 +125,29 @@ impl Inquiry {
             }
         };
 
-        let verdict = self.examination(&found, members).run().await.can_stop(id);
+        let evidence = self.examination(&found, members).run().await;
+        let verdict = evidence.can_stop(id);
         let place = found.get(&id).map(|(address, _)| format!(" ({address})")).unwrap_or_default();
-        Ok(CanStop { server: format!("server {id}{place}"), verdict })
+        Ok(CanStop { server: format!("server {id}{place}"), caveats: evidence.caveats(&verdict), verdict })
+    }
+
+    /// Whether the target is down or has no leader, if no server tells the members.
+    async fn is_out_without_members(&self, target: &Target, listed: &EnsembleStatus) -> bool {
+        let are_all_out = listed.servers.len() > 1 && listed.servers.iter().all(|(_, status)| is_out(status));
+        let server = match target {
+            Target::First => listed.servers.first(),
+            Target::Address(wanted) => listed.servers.iter().find(|(address, _)| address == wanted),
+            Target::Id(_) => return are_all_out,
+        };
+        let Some((address, Err(error))) = server else { return false };
+
+        match concern_of(error) {
+            Concern::Down => self.has_addresses,
+            // Apache's leader with `leaderServes=no` gives the same answer, so only its followers can tell.
+            Concern::NoLeader if listed.servers.len() > 1 => listed.servers.iter().all(|(_, status)| status.is_err()),
+            Concern::NoLeader => identity::ask_checkup(address, self.tls.clone(), self.limit).await.is_some(),
+            _ => false,
+        }
     }
 
     async fn identity(&self, address: &HostPort) -> Option<Identity> {
@@ -109,11 +170,19 @@ impl Inquiry {
             }
             newest = [newest, members].into_iter().flatten().max_by_key(rank);
         }
+
+        // A Zebu server that takes no session still tells its voters, but not their addresses.
+        if let (None, Some((address, _))) = (&newest, found.values().next()) {
+            let checkup = identity::ask_checkup(address, self.tls.clone(), self.limit).await;
+            return Ok((found, checkup.and_then(|checkup| checkup.voters.last()?.ensemble())));
+        }
         Ok((found, newest))
     }
 
-    /// Tries the address in a member's line, and its host with the ports of the listed servers.
-    async fn find_unlisted(&self, found: &mut Found, members: &Ensemble, listed: &EnsembleStatus) {
+    /// Tries the address in a member's line, and its host with the ports of the listed servers. Returns the members that
+    /// give no status at the address in their line.
+    async fn find_unlisted(&self, found: &mut Found, members: &Ensemble, listed: &EnsembleStatus) -> Found {
+        let mut silent = Found::new();
         for (id, member) in members.members() {
             let configured = identity::client_address(member, self.tls.is_some());
             let guessed = listed
@@ -126,13 +195,14 @@ impl Inquiry {
                     continue;
                 }
                 let status = ServerStatus::ask_briefly(address.clone(), self.tls.clone(), self.limit).await;
-                let is_it = match &status {
-                    Ok(_) => self.identity(&address).await.is_some_and(|identity| identity.id == id),
-                    Err(_) => Some(&address) == configured.as_ref(),
-                };
-                found.extend(is_it.then_some((id, (address, status))));
+                if status.is_ok() && self.identity(&address).await.is_some_and(|identity| identity.id == id) {
+                    found.insert(id, (address, status));
+                } else if status.is_err() && Some(&address) == configured.as_ref() {
+                    silent.insert(id, (address, status));
+                }
             }
         }
+        silent
     }
 
     fn examination(&self, found: &Found, members: Ensemble) -> Examination {
@@ -140,19 +210,22 @@ impl Inquiry {
             Ok(_) => Ok(Contact::at(address.clone(), self.tls.clone())),
             Err(error) => Err(concern_of(error)),
         };
-        let mut leaders = found.values().filter(|(_, status)| status.as_ref().is_ok_and(|status| status.role.leads()));
+        let mut serving: Vec<_> =
+            found.values().filter_map(|(address, status)| Some((address, status.as_ref().ok()?))).collect();
+        serving.sort_by_key(|(_, status)| !status.role.leads());
+        let probes = serving.iter().filter(|_| self.probes).map(|(address, _)| Options::to(address, self.tls.clone()));
 
         Examination {
             members: Some(members),
             servers: found.iter().map(|(id, server)| (*id, contact(server))).collect(),
             limit: self.limit,
-            probe: leaders.next().filter(|_| self.probes).map(|(address, _)| Options::to(address, self.tls.clone())),
+            probes: probes.collect(),
         }
     }
 }
 
-fn is_out(error: &StatusError) -> bool {
-    concern_of(error).is_fault()
+fn is_out(status: &Result<ServerStatus, StatusError>) -> bool {
+    status.as_ref().is_err_and(|error| concern_of(error).is_fault())
 }
 
 fn unplaced<'a>(found: &Found, listed: &'a EnsembleStatus) -> Vec<&'a (HostPort, Result<ServerStatus, StatusError>)> {
@@ -180,8 +253,7 @@ fn place_the_rest(found: &mut Found, members: &Ensemble, listed: &EnsembleStatus
     let rest = unplaced(found, listed);
 
     // Among several, it must not matter which is which.
-    let are_alike =
-        rest.iter().all(|(_, status)| status.as_ref().is_err_and(is_out)) && ids.iter().all(|id| members.is_voter(*id));
+    let are_alike = rest.iter().all(|(_, status)| is_out(status)) && ids.iter().all(|id| members.is_voter(*id));
     if ids.len() == rest.len() && (ids.len() == 1 || are_alike) {
         found.extend(ids.into_iter().zip(rest.into_iter().cloned()));
     }
@@ -191,12 +263,26 @@ impl CanStop {
     /// The field `canStop`.
     pub fn json(&self) -> Value {
         let (answer, reason) = (self.verdict.answer().name(), self.verdict.to_string());
-        json!({ "server": self.server, "answer": answer, "reason": reason, "findings": self.verdict.findings() })
+        json!({
+            "server": self.server,
+            "answer": answer,
+            "reason": reason,
+            "findings": self.verdict.findings(),
+            "caveats": self.caveats.iter().map(ToString::to_string).collect::<Vec<_>>(),
+            "isLasting": self.verdict.is_lasting(),
+        })
     }
 }
 
 impl fmt::Display for CanStop {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "can {} stop now? {}: {}", self.server, self.verdict.answer().name(), self.verdict)
+        write!(f, "can {} stop now? {}: {}", self.server, self.verdict.answer().name(), self.verdict)?;
+        if !self.caveats.is_empty() {
+            write!(f, " ({})", self.caveats.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))?;
+        }
+        if self.verdict.is_lasting() {
+            f.write_str(". Waiting won't change this, so --best-effort accepts it")?;
+        }
+        Ok(())
     }
 }

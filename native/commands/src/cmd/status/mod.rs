@@ -3,7 +3,6 @@
 mod can_stop;
 mod ensemble;
 
-use crate::client::server_status::{ServerStatus, StatusError};
 use crate::cmd::cli::access::TlsAccess;
 use crate::output::say_error;
 use can_stop::{CanStop, Inquiry, Target};
@@ -11,19 +10,17 @@ use ensemble::EnsembleStatus;
 use std::io::{self, Write as _};
 use std::process::ExitCode;
 use std::time::Duration;
-use tokio::task::JoinHandle;
 use zebu_client::client::{ConnectString, HostPort};
 use zebu_live::health::Answer;
 use zebu_server::platform::user;
-use zebu_server::support::task;
 
 /// Show the role and state of each server of an ensemble.
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub struct Args {
-    /// Client addresses of the servers, separated by commas.
-    #[arg(value_name = "HOST:PORT,…", default_value = "localhost:2181")]
-    servers: ConnectString,
+    /// Client addresses of the servers, separated by commas. [default: localhost:2181]
+    #[arg(value_name = "HOST:PORT,…")]
+    servers: Option<ConnectString>,
     /// The same, as an option.
     #[arg(short, long, alias = "servers", value_name = "HOST:PORT,…", conflicts_with = "servers")]
     server: Option<ConnectString>,
@@ -46,6 +43,10 @@ pub struct Args {
     /// Apache and of Zebu 0.1.0 need that.
     #[arg(long, requires = "can_stop")]
     probe: bool,
+    /// With --can-stop: also exit with 0 if waiting can't make the answer better. That is so if the ensemble never has a
+    /// quorum without this server, or if the others show no fault but their programs or settings hide some evidence.
+    #[arg(long, requires = "can_stop")]
+    best_effort: bool,
     /// How long to wait for a server, in milliseconds.
     #[arg(long, value_name = "MS", default_value_t = 3_000, value_parser = clap::value_parser!(u64).range(1..))]
     timeout: u64,
@@ -86,26 +87,21 @@ pub fn run(args: Args) -> ExitCode {
 /// Prints the status, once or repeatedly. Returns the answer that the exit code gives.
 fn execute(args: &Args) -> Result<Answer, String> {
     let tls = args.access.tls()?;
-    let inquiry = Inquiry { tls: tls.clone(), limit: Duration::from_millis(args.timeout), probes: args.probe };
+    let given = args.server.as_ref().or(args.servers.as_ref());
+    let hosts =
+        given.map_or_else(|| vec![HostPort { host: "localhost".into(), port: 2181 }], |given| given.hosts.clone());
+    let limit = Duration::from_millis(args.timeout);
+    let inquiry = Inquiry { tls, limit, probes: args.probe, has_addresses: given.is_some() };
+
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| format!("can't start the async runtime: {error}"))?;
     runtime.block_on(async {
         loop {
-            let asked: Vec<(HostPort, JoinHandle<Result<ServerStatus, StatusError>>)> =
-                (args.server.as_ref().unwrap_or(&args.servers).hosts.iter())
-                    .map(|host| {
-                        let ask = ServerStatus::ask(host.clone(), tls.clone(), inquiry.limit);
-                        (host.clone(), task::spawn(ask))
-                    })
-                    .collect();
-            let mut servers = Vec::new();
-            for (host, status) in asked {
-                servers.push((host, status.await.map_err(|error| error.to_string())?));
-            }
-            let status = EnsembleStatus { servers };
-            let can_stop = match &args.can_stop {
-                Some(target) => Some(inquiry.can_stop(target, &status).await?),
-                None => None,
+            let (status, can_stop) = match &args.can_stop {
+                Some(target) => {
+                    inquiry.can_stop(target, &hosts).await.map(|(status, answer)| (status, Some(answer)))?
+                }
+                None => (inquiry.status(&hosts).await?, None),
             };
 
             let is_open =
@@ -120,7 +116,12 @@ fn execute(args: &Args) -> Result<Answer, String> {
 
 fn answer(status: &EnsembleStatus, can_stop: Option<CanStop>, args: &Args) -> Answer {
     let is_well = if args.alive { status.is_alive() } else { status.is_healthy() };
-    can_stop.map_or(if is_well { Answer::Yes } else { Answer::No }, |can_stop| can_stop.verdict.answer())
+    match can_stop {
+        Some(can_stop) if args.best_effort && can_stop.verdict.is_lasting() => Answer::Yes,
+        Some(can_stop) => can_stop.verdict.answer(),
+        None if is_well => Answer::Yes,
+        None => Answer::No,
+    }
 }
 
 /// Returns false if the reader has closed the pipe.

@@ -6,11 +6,12 @@ use parking_lot::Mutex;
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::time::Duration;
 use tokio::time::Instant;
-use zebu_live::applications::{Activity, Applications, Busy, Rate};
+use zebu_live::applications::{Activity, Applications, Busy, HostSessions, Rate};
 use zebu_live::client::Client;
 use zebu_live::locks::{self, Contender, Locks};
 use zebu_live::unknown::{Gathered, Known, Unknown};
 use zebu_protocol::id::{ServerId, SessionId};
+use zebu_server::support::clock::wall_millis;
 
 /// The most clients or paths that are listed.
 const MAX_LISTED: usize = 10;
@@ -33,6 +34,7 @@ type Packets = (Instant, HashMap<SessionId, u64>);
 struct Rates {
     clients: Vec<Rate<Client>>,
     paths: Known<Vec<Rate<String>>>,
+    hosts: Vec<HostSessions>,
 }
 
 impl Questions {
@@ -42,11 +44,18 @@ impl Questions {
 
         let below =
             Some(self.servers.access.filter.path.clone()).filter(|path| path != zebu_protocol::tree::path::ROOT);
-        let mut all =
-            Applications { below, locks, is_counting: false, clients: Gathered::default(), paths: Gathered::default() };
+        let mut all = Applications {
+            below,
+            locks,
+            is_counting: false,
+            clients: Gathered::default(),
+            paths: Gathered::default(),
+            hosts: Vec::new(),
+        };
         for (server, rates) in rates {
             match rates {
-                Ok(Some(Rates { clients, paths })) => {
+                Ok(Some(Rates { clients, paths, hosts })) => {
+                    all.hosts.extend(hosts);
                     all.clients.entries.extend(clients);
                     match paths {
                         Ok(_) if self.check_znodes().is_err() => {
@@ -68,6 +77,7 @@ impl Questions {
         all.clients.entries.retain(|rate| !own.contains(&rate.of.session));
         all.clients.entries = busiest(all.clients.entries, |client| client.session);
         all.paths.entries = busiest(all.paths.entries, String::clone);
+        all.hosts = busiest_hosts(all.hosts);
         all
     }
 
@@ -93,14 +103,14 @@ impl Questions {
 
         contenders.sort_by_key(|contender| !contender.holds);
         contenders.truncate(MAX_NAMES);
-        self.add_names(contenders).await;
+        self.add_details(contenders).await;
         Ok(locks)
     }
 
-    /// A contender whose znode can't be read stays without a name.
-    async fn add_names(&self, contenders: Vec<&mut Contender>) {
+    /// A contender whose znode can't be read stays without a name and an age.
+    async fn add_details(&self, contenders: Vec<&mut Contender>) {
         let bytes = self.servers.access.value_limit().map_or(NAME_BYTES, |(limit, _)| limit.min(NAME_BYTES));
-        let Some(Ok(reader)) = (bytes > 0 && !contenders.is_empty()).then(|| self.reader(None)) else { return };
+        let Some(Ok(reader)) = (!contenders.is_empty()).then(|| self.reader(None)) else { return };
 
         let paths: Vec<String> = contenders.iter().map(|contender| contender.path.clone()).collect();
         let listings = together(paths.into_iter().map(|path| {
@@ -108,8 +118,10 @@ impl Questions {
             async move { reader.listing(&path, 0, 0, bytes).await }
         }));
         for (contender, listing) in contenders.into_iter().zip(listings.await) {
-            let znode = listing.ok().and_then(|listing| listing.znode).filter(|znode| znode.has_whole_data());
-            contender.name = znode.and_then(|znode| locks::name_in(&znode.data?.0));
+            let znode = listing.ok().and_then(|listing| listing.znode);
+            contender.age_ms = znode.as_ref().map(|znode| wall_millis().saturating_sub(znode.stat.ctime));
+            contender.name =
+                znode.filter(|znode| znode.has_whole_data()).and_then(|znode| locks::name_in(&znode.data?.0));
         }
     }
 
@@ -117,13 +129,36 @@ impl Questions {
     async fn rates(&self, remote: &Remote) -> Known<Option<Rates>> {
         if !remote.has_live_commands() {
             let clients = self.packet_rates(remote).await?;
-            return Ok(clients.map(|clients| Rates { clients, paths: Err(Unknown::NeedsZebu) }));
+            return Ok(clients.map(|clients| Rates { clients, paths: Err(Unknown::NeedsZebu), hosts: Vec::new() }));
         }
 
-        let Activity { counted_ms, clients, paths, .. } = remote.command("activity", &[]).await?;
-        let counted = Duration::from_millis(counted_ms);
-        Ok((counted >= SHORTEST_COUNT)
-            .then(|| Rates { clients: per_second(clients, counted), paths: Ok(per_second(paths, counted)) }))
+        let activity: Activity = remote.command("activity", &[]).await?;
+        let counted = Duration::from_millis(activity.counted_ms);
+        if counted < SHORTEST_COUNT {
+            return Ok(None);
+        }
+
+        let hosts = self.host_rates(&activity, counted).await;
+        let (clients, paths) = (per_second(activity.clients, counted), Ok(per_second(activity.paths, counted)));
+        Ok(Some(Rates { clients, paths, hosts }))
+    }
+
+    /// The latest expired sessions stand for all of them.
+    async fn host_rates(&self, activity: &Activity, counted: Duration) -> Vec<HostSessions> {
+        let rate = |count: u64| count as f64 / counted.as_secs_f64();
+        let opened = (activity.hosts.iter()).map(|busy| HostSessions {
+            host: Some(busy.of.clone()),
+            opened: rate(busy.writes),
+            expired: 0.0,
+        });
+
+        let addresses = self.clients(&activity.latest_expired).await;
+        let expired = activity.latest_expired.iter().map(|session| HostSessions {
+            host: addresses.of(*session).host().map(String::from),
+            opened: 0.0,
+            expired: rate(activity.expired) / activity.latest_expired.len() as f64,
+        });
+        opened.chain(expired).collect()
     }
 
     async fn packet_rates(&self, remote: &Remote) -> Known<Option<Vec<Rate<Client>>>> {
@@ -178,6 +213,20 @@ fn busiest<T, K: Ord>(rates: Vec<Rate<T>>, key: impl Fn(&T) -> K) -> Vec<Rate<T>
 
     let mut ranked: Vec<Rate<T>> = sums.into_values().collect();
     ranked.sort_by(|one, other| other.total().total_cmp(&one.total()));
+    ranked.truncate(MAX_LISTED);
+    ranked
+}
+
+fn busiest_hosts(rates: Vec<HostSessions>) -> Vec<HostSessions> {
+    let mut sums: BTreeMap<Option<String>, HostSessions> = BTreeMap::new();
+    for HostSessions { host, opened, expired } in rates {
+        let sum = sums.entry(host.clone()).or_insert(HostSessions { host, ..HostSessions::default() });
+        sum.opened += opened;
+        sum.expired += expired;
+    }
+
+    let mut ranked: Vec<HostSessions> = sums.into_values().collect();
+    ranked.sort_by(|one, other| (other.opened + other.expired).total_cmp(&(one.opened + one.expired)));
     ranked.truncate(MAX_LISTED);
     ranked
 }

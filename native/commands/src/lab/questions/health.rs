@@ -1,6 +1,7 @@
 //! Examines the servers as `zebu status --can-stop` does.
 
 use super::Questions;
+use crate::client::Options;
 use crate::client::examination::Examination;
 use crate::lab::servers::{Remote, Seen};
 use std::collections::BTreeMap;
@@ -19,6 +20,9 @@ const REUSE: Duration = Duration::from_millis(500);
 /// For so long a probe's write counts as recent, so that its result can be read.
 const PROBE_COUNTS: Duration = Duration::from_secs(10);
 
+/// For so long a disk counts as slow, unless a fast write is seen.
+const SLOW_DISK_COUNTS: Duration = Duration::from_secs(30);
+
 /// The last examination. It is locked during the next one.
 #[derive(Default)]
 pub(super) struct Examinations(Mutex<Latest>);
@@ -28,6 +32,8 @@ struct Latest {
     health: Option<(Instant, Health)>,
     /// When a probe's write has reached the disk of each server.
     probed: BTreeMap<ServerId, Instant>,
+    /// When each disk was last found to be too slow, and the milliseconds that it took.
+    slow: BTreeMap<ServerId, (Instant, u64)>,
 }
 
 impl Questions {
@@ -40,16 +46,17 @@ impl Questions {
         }
 
         let remotes = self.servers.remotes();
-        let probe =
-            remotes.iter().filter(|remote| probes && remote.leads()).find_map(|remote| remote.session_options());
+        let places = if probes { self.places_to_probe() } else { Vec::new() };
         let contact = |remote: &Remote| match remote.seen() {
             // The sampler has waited for it already.
             Seen::Silent => Err(Concern::NoAnswer),
             _ => Ok(remote.contact()),
         };
         let servers = remotes.iter().map(|remote| (remote.id, contact(remote))).collect();
-        let mut evidence = Examination { members: self.servers.members(), servers, limit: LIMIT, probe }.run().await;
+        let examination = Examination { members: self.servers.members(), servers, limit: LIMIT, probes: places };
+        let mut evidence = examination.run().await;
 
+        latest.remember_slow_disks(&mut evidence);
         latest.count_probe(&mut evidence, probes);
         let mut health = evidence.health();
         if let Some(ms) = remotes.iter().find_map(|remote| remote.stalled_ms()).filter(|_| !evidence.has_committed) {
@@ -58,9 +65,29 @@ impl Questions {
         latest.health = Some((Instant::now(), health.clone()));
         health
     }
+
+    fn places_to_probe(&self) -> Vec<Options> {
+        let mut remotes = self.readable(None);
+        remotes.sort_by_key(|remote| !remote.leads());
+        remotes.iter().filter_map(|remote| remote.session_options()).collect()
+    }
 }
 
 impl Latest {
+    /// Between two of its slow syncs, a server that can't check itself looks idle.
+    fn remember_slow_disks(&mut self, evidence: &mut Evidence) {
+        self.slow.retain(|_, (at, _)| at.elapsed() < SLOW_DISK_COUNTS);
+        for (id, server) in &mut evidence.servers {
+            let is_about_disk =
+                |concern: &&mut Concern| matches!(concern, Concern::DiskWaits(_) | Concern::NoRecentWrite);
+            match server.concerns.iter_mut().find(is_about_disk) {
+                Some(Concern::DiskWaits(ms)) => _ = self.slow.insert(*id, (Instant::now(), *ms)),
+                Some(idle) => self.slow.get(id).into_iter().for_each(|(_, ms)| *idle = Concern::DiskWaits(*ms)),
+                None => _ = self.slow.remove(id),
+            }
+        }
+    }
+
     fn count_probe(&mut self, evidence: &mut Evidence, has_probed: bool) {
         for (id, server) in &mut evidence.servers {
             let is_idle = server.concerns == [Concern::NoRecentWrite] && !evidence.has_committed;

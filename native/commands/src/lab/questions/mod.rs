@@ -22,8 +22,9 @@ use zebu_live::znodes::is_within;
 use zebu_protocol::id::{ServerId, SessionId};
 use zebu_protocol::tree::path;
 
-/// The most expired sessions whose addresses are looked up.
-const MAX_EXPIRED: usize = 200;
+/// The most expired sessions whose addresses are kept, and the most that one answer looks up.
+const MAX_EXPIRED: usize = 2000;
+const MAX_LOOKUPS: usize = 200;
 
 /// Answers questions. Clones share what they remember.
 #[derive(Clone)]
@@ -105,7 +106,7 @@ impl Questions {
                 .get(session)
                 .is_none_or(|(client, asked)| client.connection.is_none() && *asked != readable)
         };
-        let new: Vec<SessionId> = sessions.iter().copied().filter(is_new).collect();
+        let new: Vec<SessionId> = sessions.iter().copied().filter(is_new).take(MAX_LOOKUPS).collect();
         let found = self.clients(&new).await;
         let mut expired = self.expired.lock();
         expired.retain(|session, _| sessions.contains(session));

@@ -163,6 +163,7 @@ fn activity(attempt: &Attempt) -> Activity {
     if attempt.is_bound_by_every_acl() && attempt.hidden_upto() > after {
         activity.clients.clear();
         activity.paths.clear();
+        activity.hosts.clear();
     }
     activity.paths = with_visible_names(activity.paths, &attempt.names());
 

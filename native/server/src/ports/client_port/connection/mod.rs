@@ -637,6 +637,9 @@ impl Connection {
         if connects && self.refuse_as_leader() {
             return;
         }
+        if connects && self.resuming.is_none() {
+            self.context.activity.count_opened(self.handle.remote.ip(), Instant::now());
+        }
         if let ToClient::Close(CloseReason::SessionEnded(session)) = msg {
             self.log_ended(session);
         }

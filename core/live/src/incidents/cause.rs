@@ -1,0 +1,75 @@
+//! Finds what has stopped the writes. A server is named only for what was seen of itself, since each side of a cut link
+//! reports the other as lost.
+
+use super::{CAUSE_MS, Entry, Event, Incident, Kind, TOGETHER_MS, Writes};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::protocol_event::StandDown;
+
+/// Why writes failed or waited.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Cause {
+    /// These servers had stopped answering, or have started anew since.
+    Gone(Vec<ServerId>),
+    /// The disks of these servers were slow, or hung.
+    Disks(Vec<ServerId>),
+    Reconfiguration,
+    /// This leader and its followers have lost each other. The fault may be on either side, or between them.
+    Contact(ServerId),
+}
+
+/// The cause of an outage or a stall. The entries are in order of time.
+pub(super) fn find(incident: &Incident, entries: &[Entry]) -> Option<Cause> {
+    if incident.writes == Writes::Unknown || !(incident.is_outage() || incident.kind == Kind::Stall) {
+        return None;
+    }
+
+    let position = |at_ms: i64| entries.partition_point(|entry| entry.at_ms < at_ms);
+    let since = |before_ms: i64| {
+        let end = position(incident.until_ms().saturating_add(TOGETHER_MS));
+        entries.get(position(incident.from_ms.saturating_sub(before_ms))..end).unwrap_or_default()
+    };
+    let leader = entries[..position(incident.from_ms)].iter().rev().find_map(|entry| match entry.event {
+        Event::Serving { leader } => leader.map(|(leader, _)| leader),
+        _ => None,
+    });
+
+    let gone = gone(incident, leader, since(CAUSE_MS));
+    let disks: BTreeSet<ServerId> =
+        since(0).iter().filter(|entry| is_about_disk(entry)).map(|one| one.server).collect();
+    if !gone.is_empty() {
+        Some(Cause::Gone(gone.into_iter().collect()))
+    } else if !disks.is_empty() {
+        Some(Cause::Disks(disks.into_iter().collect()))
+    } else if since(TOGETHER_MS).iter().any(|entry| has_stopped_for(entry, StandDown::Reconfigured)) {
+        Some(Cause::Reconfiguration)
+    } else {
+        let is_planned = since(TOGETHER_MS).iter().any(|entry| has_stopped_for(entry, StandDown::CounterUsedUp));
+        leader.filter(|_| incident.is_outage() && !is_planned).map(Cause::Contact)
+    }
+}
+
+fn gone(incident: &Incident, leader: Option<ServerId>, entries: &[Entry]) -> BTreeSet<ServerId> {
+    let mut gone = BTreeSet::new();
+    for Entry { at_ms, server, event, .. } in entries {
+        let is_in_time = *at_ms <= incident.until_ms();
+        match event {
+            // An election can be over before the lab misses the old leader.
+            Event::Unreachable { .. } if is_in_time || Some(*server) == leader => gone.insert(*server),
+            Event::Started if is_in_time => gone.insert(*server),
+            Event::Serving { .. } if *at_ms < incident.from_ms => gone.remove(server),
+            _ => continue,
+        };
+    }
+    gone
+}
+
+fn is_about_disk(entry: &Entry) -> bool {
+    matches!(entry.event, Event::SlowSync { .. }) || has_stopped_for(entry, StandDown::DiskHangs)
+}
+
+fn has_stopped_for(entry: &Entry, reason: StandDown) -> bool {
+    matches!(entry.event, Event::StoppedServing { why, .. } if why == Some(reason))
+}
