@@ -73,7 +73,9 @@ class State:
 
     def command_says(self, host: Host) -> str:
         addresses = [one.address for one in self.dice.sample(self.testbed.hosts, len(self.testbed.hosts))]
-        return ANSWERS[zebu("status", ",".join(addresses), f"--can-stop={host.id}").returncode]
+        done = zebu("status", ",".join(addresses), f"--can-stop={host.id}")
+        # That answer allows a restart, and promises nothing about the others.
+        return "out" if "already down or without a leader" in done.stdout else ANSWERS[done.returncode]
 
     def page_says(self, host: Host) -> str:
         verdicts = [one["verdict"] for one in ask(self.lab, "health")["servers"] if one["server"] == host.id]

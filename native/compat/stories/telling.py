@@ -18,6 +18,7 @@ from certificates import Authority
 from choices import Story
 from member import Member, MemberList
 from network import Network
+from stopping import can_stop
 from writer import FAILURES, TIMEOUT, Writer, session
 
 OBSERVER = 9
@@ -37,6 +38,7 @@ class Ending(enum.StrEnum):
     APACHE_LOSES = "loses writes on Apache's server"
     DAMAGES = "leaves damaged files"
     MISLEADS = "logs a wrong reason"
+    MISJUDGES = "misjudges a stop"
 
 
 @dataclasses.dataclass
@@ -62,6 +64,7 @@ class Telling:
         self.step, self.writer = "first start", Writer()
         self.checks = 0
         self.victims: list[int] = []
+        self.is_oracle = repeats is not None
         self.given_victims = iter(repeats.victims if repeats else ())
         self.patience = 90 if "slow" in str(story) else 40
 
@@ -119,6 +122,8 @@ class Telling:
             began = time.monotonic()
             self._require_service()
             seconds = time.monotonic() - began
+            if not self.is_oracle:
+                self._stop_with_permission()
         except EndedError as ended:
             return dataclasses.replace(ended.args[0], checks=self.checks, victims=tuple(self.victims))
         finally:
@@ -296,6 +301,33 @@ class Telling:
                 self._kill(self.final.ids)
                 for one in self.final.ids:
                     self.servers[one].start()
+
+    def _stop_with_permission(self) -> None:
+        """The script must end for a server that is down, and for each one of a healthy ensemble. A "yes" must hold."""
+        members = [self.servers[one] for one in self.final.ids]
+        is_healthy = members == self._running() and not any(one.has_slow_disk for one in members)
+
+        allowed = []
+        for server in members:
+            end = time.monotonic() + self.patience
+            while not (answer := can_stop(server, members)).ends_script and (is_healthy or not server.process):
+                if time.monotonic() > end:
+                    raise EndedError(Result(Ending.MISJUDGES, f"server {server.id} may never stop: {answer.reason}"))
+                time.sleep(1)
+            allowed += [server] * (answer.promises_writes and server in self._running())
+
+        if allowed:
+            stopped = next((one for one in allowed if one.mode() == "leader"), self.chance.choice(allowed))
+            self.step = f"the stop of server {stopped.id}"
+            stopped.kill()
+            self._require_writes_after_yes()
+
+    def _require_writes_after_yes(self) -> None:
+        try:
+            self._require_service()
+        except EndedError as ended:
+            result = ended.args[0]
+            raise EndedError(Result(Ending.MISJUDGES, f"after a yes it {result.ending}: {result.details}")) from None
 
     def _start(self, ids: list[int], members: MemberList | None) -> None:
         for one in ids:

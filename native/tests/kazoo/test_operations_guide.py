@@ -121,7 +121,13 @@ class Guide(EnsembleTest):
 
     def test_restart_or_upgrade(self):
         before = {server.process.pid for server in self.begin(THREE).running()}
-        self.follow(THREE)
+        _, *lines = procedures()[self._testMethodName].splitlines()
+        for server in self.ensemble.running():
+            for line in lines:
+                self.run_line(re.sub(r"zk1\b(?!,)", f"zk{server.id}", line), server)
+
+        self.ensemble.expect_members(THREE)
+        self.ensemble.expect_no_loss()
         self.assertFalse(before & {server.process.pid for server in self.ensemble.running()})
 
     def test_grow_from_one_server_to_three(self):
