@@ -361,7 +361,7 @@ class CanStop(LiveTest):
                         self.assertEqual((code, "not checked: " in line), (0, True), line)
 
 
-class Sessions(LiveTest):
+class SessionsAndLocks(LiveTest):
     def test_sessions_that_open_and_expire_are_counted_by_host(self):
         follower = self.begin(tickTime=500).followers()[0]
         ask = self.lab()
@@ -374,6 +374,14 @@ class Sessions(LiveTest):
             return any(one["host"] == "127.0.0.9" and one["opened"] and one["expired"] for one in hosts)
 
         wait_for("the host is named", counted)
+
+    def test_the_tree_marks_the_holder_of_a_mutex_that_is_named_like_a_part_of_a_semaphore(self):
+        client, curator = self.begin(size=1).client(), "_c_00000000-0000-4000-8000-000000000000-"
+        names = ["/app/locks/{}lock-", "/app/leases/{}lock-", "/pool/locks/{}lock-", "/pool/leases/{}lease-"]
+        paths = [client.create(name.format(curator), ephemeral=True, sequence=True, makepath=True) for name in names]
+
+        ask = self.lab()
+        self.assertCountEqual(ask("tree", open="/app")["held"] + ask("tree", open="/pool")["held"], paths[:2])
 
     def test_a_lock_has_its_age(self):
         self.begin(size=1).client().Lock("/locks").acquire()

@@ -3,7 +3,7 @@
 use super::reader::Reader;
 use super::{Questions, together};
 use std::collections::{BTreeMap, BTreeSet};
-use zebu_live::locks;
+use zebu_live::locks::{self, Lock, Wish};
 use zebu_live::unknown::{Known, Unknown};
 use zebu_live::znodes::{Data, Excerpt, Found, Listing, Znode, is_within};
 use zebu_protocol::id::{ServerId, SessionId};
@@ -83,15 +83,19 @@ impl Reading {
             listing.children.iter().filter(|child| child.stat.num_children > 0 && child.path != path::ZOOKEEPER);
         let twigs = self.read_all(parents.take(BRANCHES).map(|child| child.path.clone()).collect(), TWIGS).await?;
 
-        self.add(listing, from == 0);
-        twigs.into_iter().for_each(|listing| self.add(listing, true));
+        // Only the first page of children shows who holds a lock.
+        for page in twigs.iter().chain((from == 0).then_some(&listing)) {
+            self.mark_holders(page).await?;
+        }
+        self.add(listing);
+        twigs.into_iter().for_each(|listing| self.add(listing));
         Ok(())
     }
 
     async fn add_with_ancestors(&mut self, paths: Vec<String>) -> Known<()> {
         let all: BTreeSet<&str> = paths.iter().flat_map(|path| path::with_ancestors(path)).collect();
         let missing = all.into_iter().filter(|path| !self.znodes.contains_key(*path)).map(String::from).collect();
-        self.read_all(missing, 0).await?.into_iter().for_each(|listing| self.add(listing, false));
+        self.read_all(missing, 0).await?.into_iter().for_each(|listing| self.add(listing));
         Ok(())
     }
 
@@ -103,16 +107,31 @@ impl Reading {
         together(paths.into_iter().map(read)).await.into_iter().collect()
     }
 
-    /// Only the first page of children shows who holds a lock.
-    fn add(&mut self, Listing { znode, children }: Listing, is_first_page: bool) {
-        // Whether a semaphore is held depends on two lists of children.
-        let is_semaphore =
-            znode.as_ref().is_some_and(|znode| znode.path.ends_with("/leases") || znode.path.ends_with("/locks"));
-        if is_first_page && !(is_semaphore && children.iter().any(|child| child.path.contains("/_c_"))) {
-            let ephemerals = children.iter().filter(|child| child.stat.ephemeral_owner != 0);
-            let owned = ephemerals.map(|child| (SessionId(child.stat.ephemeral_owner), child.path.as_str()));
-            self.held.extend(locks::held(locks::find(owned)));
+    /// Curator's semaphores are left out. Who holds one depends on all of its leases and on its inner lock.
+    async fn mark_holders(&mut self, page: &Listing) -> Known<()> {
+        let found = locks_in(page);
+        let semaphore = page.znode.as_ref().and_then(|znode| znode.path.strip_suffix("/locks"));
+        let is_inner_lock = match semaphore.filter(|_| !found.is_empty()) {
+            Some(path) => has_leases(&locks_in(&self.reader.listing(&format!("{path}/leases"), 0, 1, 0).await?)),
+            None => false,
+        };
+
+        if !is_inner_lock && !has_leases(&found) {
+            self.held.extend(locks::held(found));
         }
+        Ok(())
+    }
+
+    fn add(&mut self, Listing { znode, children }: Listing) {
         self.znodes.extend(znode.into_iter().chain(children).map(|znode| (znode.path.clone(), znode)));
     }
+}
+
+fn locks_in(page: &Listing) -> Vec<Lock> {
+    let ephemerals = page.children.iter().filter(|child| child.stat.ephemeral_owner != 0);
+    locks::find(ephemerals.map(|child| (SessionId(child.stat.ephemeral_owner), child.path.as_str())))
+}
+
+fn has_leases(locks: &[Lock]) -> bool {
+    locks.iter().flat_map(|lock| &lock.contenders).any(|contender| contender.wish == Wish::Lease)
 }
