@@ -41,19 +41,14 @@ impl<'a> Sweep<'a> {
         match &entry.event {
             // A leader that was replaced takes until `syncLimit` to notice. That is still a part of the election.
             Event::LearnerLost(_) | Event::LearnerJoined(_) if is_deposed => {}
-            Event::StoppedServing { .. } | Event::Unreachable { .. } if is_deposed => {
-                self.serving.remove(&server);
-                self.leading.remove(&server);
-            }
+            Event::StoppedServing { .. } | Event::Unreachable { .. } if is_deposed => self.stops_serving(entry),
             Event::Started => {
-                self.serving.remove(&server);
-                self.leading.remove(&server);
+                self.stops_serving(entry);
                 self.others.push(moment(Kind::Started(server), entry));
             }
             Event::Serving { leader } => self.serves(entry, *leader),
             Event::StoppedServing { .. } | Event::Unreachable { .. } => {
-                self.serving.remove(&server);
-                self.leading.remove(&server);
+                self.stops_serving(entry);
                 self.stops.entry(server).or_insert(entry);
                 self.lose(server, entry);
             }
@@ -73,6 +68,14 @@ impl<'a> Sweep<'a> {
                 self.others.push(moment(kind, entry));
             }
             Event::Reconfigured { .. } | Event::WritesWaited => {}
+        }
+    }
+
+    /// A leader that doesn't answer may be paused, and still take itself for the leader when it goes on.
+    fn stops_serving(&mut self, entry: &Entry) {
+        self.serving.remove(&entry.server);
+        if !matches!(entry.event, Event::Unreachable { .. }) {
+            self.leading.remove(&entry.server);
         }
     }
 
@@ -144,6 +147,14 @@ impl<'a> Sweep<'a> {
     }
 
     fn lose(&mut self, server: ServerId, entry: &Entry) {
+        // A server that was paused answers again before it finds that it has lost its leader.
+        let last = self.others.iter_mut().rfind(|incident| incident.kind == Kind::Lost(server));
+        if let Some(pause) = last.filter(|last| matches!(last.first.event, Event::Unreachable { .. }))
+            && matches!(entry.event, Event::StoppedServing { .. })
+        {
+            pause.to_ms.take_if(|to_ms| entry.at_ms.saturating_sub(*to_ms) <= TOGETHER_MS);
+        }
+
         if self.absence(server).is_none() {
             self.others.push(Incident::beginning_with(Kind::Lost(server), entry));
         }

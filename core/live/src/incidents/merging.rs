@@ -22,6 +22,14 @@ pub(super) fn add_stalls(incidents: &mut Vec<Incident>, stalls: &[(ServerId, Sta
             continue;
         }
 
+        // A leader that has been replaced commits nothing, but the new one does.
+        let last = incidents.iter().filter(|other| other.is_outage() && other.until_ms() <= from_ms);
+        if let Some(Kind::Election { leader, .. }) = last.max_by_key(|other| other.to_ms).map(|other| &other.kind)
+            && *leader != server
+        {
+            continue;
+        }
+
         let is_recent = |other: &&mut Incident| other.kind == Kind::Stall && from_ms - other.until_ms() <= PAUSE_MS;
         match incidents.iter_mut().rfind(is_recent) {
             Some(earlier) => (earlier.to_ms, earlier.least_ms) = (end, earlier.least_ms.max(Some(waited_ms))),

@@ -249,3 +249,22 @@ fn only_what_was_seen_of_a_server_itself_makes_it_the_cause() {
     let journals = [follower(1, restarted_before.into_iter().chain(elects())), follower(2, elects())];
     assert_eq!(cause(&journals), Some(Cause::Contact(three)));
 }
+
+#[test]
+fn a_server_that_goes_on_after_a_pause_blames_nobody_and_adds_no_incident() {
+    let (resumed, lost) = (HOUR + 20_000, |id| Event::LearnerLost(ServerId(id)));
+    let silent = (HOUR - 6000, Event::Unreachable { stalled_ms: 0 });
+    let elects = [(HOUR, stops(StandDown::LeaderSilent, 9000)), (HOUR + 200, serves(2, 2))];
+    let deposed = [(resumed, lost(1)), (resumed, lost(2)), (resumed + 1500, stops(StandDown::LostQuorum, 0))];
+    let events = [silent.clone()].into_iter().chain(deposed).chain([(resumed + 1600, serves(2, 2))]);
+
+    let mut journals = [follower(1, elects.clone()), follower(2, elects), follower(3, events)];
+    journals[2].add_stall(Stall { from_ms: resumed, to_ms: resumed + 1500 });
+    let kinds: Vec<Kind> = outline(&journals).into_iter().map(|(kind, ..)| kind).collect();
+    assert_eq!(kinds, [elected(2, 2), elected(3, 1)]);
+
+    let answers = (resumed, Event::Serving { leader: None });
+    let paused = [silent, answers, (resumed + 10, stops(StandDown::LeaderGone, 0)), (resumed + 40, serves(3, 1))];
+    let absence = (Kind::Lost(ServerId(1)), HOUR - 6000, Some(resumed + 40), Writes::LeaderStayed);
+    assert_eq!(outline(&[follower(1, paused), follower(2, [])]), [absence]);
+}
