@@ -46,6 +46,9 @@ pub struct Checkup {
     /// It has too little of this for more data.
     #[serde(default)]
     pub short_of: Option<Resource>,
+    /// It has `leaderServes=no`.
+    #[serde(default)]
+    pub refuses_clients_as_leader: bool,
 }
 
 /// What a server can run out of.

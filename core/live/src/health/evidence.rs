@@ -30,6 +30,8 @@ pub struct Examined {
     pub learners: Option<Vec<ServerId>>,
     /// It has too little of this for more data. It still counts for a quorum.
     pub short_of: Option<Resource>,
+    /// It has `leaderServes=no`.
+    pub refuses_clients_as_leader: bool,
 }
 
 /// What was found out about an ensemble.
@@ -84,6 +86,7 @@ impl From<&Checkup> for Examined {
             sync_us: checkup.sync_us,
             learners: checkup.learners.clone(),
             short_of: checkup.short_of,
+            refuses_clients_as_leader: checkup.refuses_clients_as_leader,
         }
     }
 }
@@ -152,6 +155,9 @@ impl Evidence {
             let is_hopeless = self.lists().all(|list| !list.has_quorum(&others));
             return if is_hopeless { StopVerdict::Indispensable } else { StopVerdict::TooFew(self.faults(&others)) };
         }
+        if let Some(verdict) = self.lacks_server_for_clients(server) {
+            return verdict;
+        }
         if !voters.contains(&server) {
             return StopVerdict::Observer;
         }
@@ -163,6 +169,20 @@ impl Evidence {
             Some(quorum) => StopVerdict::Election(quorum.into_iter().collect()),
             None => StopVerdict::Unchecked(self.doubts(&others)),
         }
+    }
+
+    /// A leader with `leaderServes=no` may be a quorum by itself, but clients need a second server.
+    fn lacks_server_for_clients(&self, server: ServerId) -> Option<StopVerdict> {
+        let members: Servers =
+            self.lists().chain(&self.members).flat_map(Ensemble::members).map(|(id, _)| id).collect();
+        let others = without(&members, server);
+
+        let working = Vec::from_iter(self.counted(&others, Doubt::InFavour));
+        let is_alone = matches!(working[..], [id] if self.servers.get(&id)?.refuses_clients_as_leader);
+        is_alone.then(|| match others.len() {
+            1 => StopVerdict::Indispensable,
+            _ => StopVerdict::TooFew(self.faults(&others)),
+        })
     }
 
     /// The state of the ensemble and of each server.

@@ -188,3 +188,13 @@ fn only_what_a_program_or_a_setting_hides_is_lasting() {
         assert!(!is_lasting(with(apache.clone(), 1, passing)));
     }
 }
+
+#[test]
+fn a_leader_that_takes_no_clients_needs_another_server() {
+    let observers = "server.8=zk8:2888:3888:observer\nserver.9=zk9:2888:3888:observer";
+    for (members, leader, other) in [(members(1, observers), 1, 8), (members(3, "group.1=1:2:3\nweight.3=3"), 3, 1)] {
+        let healthy = changed(zebu(members), &[leader], |server| server.refuses_clients_as_leader = true);
+        assert_eq!(answers(&healthy).matches('y').count(), 2);
+        assert_eq!(answers(&with(healthy, other, Concern::NoLeader)).matches('y').count(), 1);
+    }
+}

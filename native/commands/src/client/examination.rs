@@ -106,7 +106,7 @@ fn find_silent_leader(evidence: &mut Evidence) {
         && server.concerns == [Concern::NoLeader]
         && are_all_found
     {
-        **server = Examined { leads: true, ..Concern::TakesNoClients.into() };
+        **server = Examined { leads: true, refuses_clients_as_leader: true, ..Concern::TakesNoClients.into() };
     }
 }
 

@@ -64,6 +64,7 @@ impl ServerContext {
             stalled_ms: stalled.map(millis),
             idle_ms: idle.map(millis),
             short_of: self.space.short_of(),
+            refuses_clients_as_leader: !self.cfg.leader_serves,
         }
     }
 
