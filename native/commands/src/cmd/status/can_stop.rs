@@ -31,6 +31,8 @@ pub struct CanStop {
     server: String,
     pub verdict: StopVerdict,
     caveats: Vec<Caveat>,
+    /// Whether it isn't "yes", but waiting can't make it better.
+    pub is_lasting: bool,
 }
 
 /// The servers that are asked.
@@ -101,7 +103,9 @@ impl Inquiry {
         let Some(members) = members else {
             let is_out = self.is_out_without_members(target, listed).await;
             let verdict = if is_out { StopVerdict::AlreadyOut } else { StopVerdict::NoMembers };
-            return Ok(CanStop { server: name, verdict, caveats: Vec::new() });
+            // The servers allow neither `conf` nor a session, and only a restart can change that.
+            let is_lasting = listed.looks_whole();
+            return Ok(CanStop { server: name, verdict, caveats: Vec::new(), is_lasting });
         };
 
         place_by_configuration(&mut found, &members, listed, self.tls.is_some());
@@ -128,7 +132,12 @@ impl Inquiry {
         let evidence = self.examination(&found, members).run().await;
         let verdict = evidence.can_stop(id);
         let place = found.get(&id).map(|(address, _)| format!(" ({address})")).unwrap_or_default();
-        Ok(CanStop { server: format!("server {id}{place}"), caveats: evidence.caveats(&verdict), verdict })
+        Ok(CanStop {
+            server: format!("server {id}{place}"),
+            caveats: evidence.caveats(&verdict),
+            is_lasting: verdict.is_lasting(),
+            verdict,
+        })
     }
 
     /// Whether the target is down or has no leader, if no server tells the members.
@@ -269,7 +278,7 @@ impl CanStop {
             "reason": reason,
             "findings": self.verdict.findings(),
             "caveats": self.caveats.iter().map(ToString::to_string).collect::<Vec<_>>(),
-            "isLasting": self.verdict.is_lasting(),
+            "isLasting": self.is_lasting,
         })
     }
 }
@@ -280,7 +289,7 @@ impl fmt::Display for CanStop {
         if !self.caveats.is_empty() {
             write!(f, " ({})", self.caveats.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))?;
         }
-        if self.verdict.is_lasting() {
+        if self.is_lasting {
             f.write_str(". Waiting won't change this, so --best-effort accepts it")?;
         }
         Ok(())

@@ -33,6 +33,12 @@ impl EnsembleStatus {
         self.servers.iter().all(|(_, status)| serves(status)) && self.leaders().len() <= 1
     }
 
+    /// Whether it is a standalone server, or a leader with other servers that all serve clients.
+    pub fn looks_whole(&self) -> bool {
+        let is_standalone = matches!(&self.servers[..], [(_, Ok(status))] if status.role == Role::Standalone);
+        is_standalone || (self.is_healthy() && self.leaders().len() == 1 && self.servers.len() > 1)
+    }
+
     /// Whether all servers answer, with or without a quorum.
     pub fn is_alive(&self) -> bool {
         self.servers

@@ -117,7 +117,7 @@ fn execute(args: &Args) -> Result<Answer, String> {
 fn answer(status: &EnsembleStatus, can_stop: Option<CanStop>, args: &Args) -> Answer {
     let is_well = if args.alive { status.is_alive() } else { status.is_healthy() };
     match can_stop {
-        Some(can_stop) if args.best_effort && can_stop.verdict.is_lasting() => Answer::Yes,
+        Some(can_stop) if args.best_effort && can_stop.is_lasting => Answer::Yes,
         Some(can_stop) => can_stop.verdict.answer(),
         None if is_well => Answer::Yes,
         None => Answer::No,
