@@ -130,7 +130,7 @@ impl fmt::Display for Finding<'_> {
                 }
             }
             Self::NoClientsLeft(line) => {
-                write!(f, "If {line}, the other servers keep a quorum, but no client reaches them.")
+                write!(f, "If {line}, a quorum remains, but no client reaches it.")
             }
             Self::CatchUp { us, init_limit_us } => {
                 let (time, limit) = (seconds(us), seconds(init_limit_us));

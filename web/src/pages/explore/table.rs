@@ -36,7 +36,7 @@ impl Table<'_> {
         shown.rows.truncate(FOLDED_ROWS.max(MORE_LINES * self.expanded));
 
         let sides = self.reports.len().to_string();
-        let marks = Vec::from_iter(shown.rows.iter().map(|row| row[0].apache));
+        let marks = Vec::from_iter(shown.rows.iter().map(|row| common_mark(row)));
         html! {
             <>
                 <div class="report-conclusions">{ self.each_side(&|_, report| self.findings(report)) }</div>
@@ -108,7 +108,7 @@ impl Table<'_> {
         };
         html! {
             <tbody>
-                { for rows.iter().map(|row| self.row(row[0], &row[1..], marks)) }
+                { for rows.iter().map(|row| self.row(row, marks)) }
                 if all > rows.len() {
                     <tr><td class="report-more" colspan={width}>
                         if !harmless.is_empty() {
@@ -122,7 +122,8 @@ impl Table<'_> {
         }
     }
 
-    fn row(&self, shared: &SharedLine<'_>, alike: &[&SharedLine<'_>], marks: &[Apache]) -> Html {
+    fn row(&self, lines: &[&SharedLine<'_>], marks: &[Apache]) -> Html {
+        let (shared, alike, apache) = (lines[0], &lines[1..], common_mark(lines));
         let first = self.reports.iter().zip(&shared.sides).find_map(|(report, line)| Some((report, (*line)?)));
         let link = first.map(|(report, line)| address(report, line, line.outcomes().worst_run()));
         let cells = self.each_side(&|side, report| match shared.sides[side] {
@@ -136,7 +137,7 @@ impl Table<'_> {
             <tr class="report-line" aria-current={current} onclick={(self.open)(name.clone())}>
                 <th scope="row">
                     <a href={link} tabindex="-1">
-                        { name }<sup data-apache={shared.apache.name()}>{ mark(shared.apache, marks) }</sup>
+                        { name }<sup data-apache={apache.name()}>{ mark(apache, marks) }</sup>
                     </a>
                     if !alike.is_empty() {
                         <small>{ self.texts.fill(Key::ReportAlike, &[("list", &wording::names(self.texts, alike))]) }</small>
@@ -156,6 +157,11 @@ impl Table<'_> {
         };
         cells.iter().enumerate().map(view).collect()
     }
+}
+
+/// A folded row has a mark only if it holds for all of its lines.
+fn common_mark(lines: &[&SharedLine<'_>]) -> Apache {
+    if lines.iter().all(|line| line.apache == lines[0].apache) { lines[0].apache } else { Apache::NotCompared }
 }
 
 fn differences(marks: &[Apache]) -> impl Iterator<Item = Difference> {

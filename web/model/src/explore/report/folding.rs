@@ -55,7 +55,7 @@ fn have_like_effects(one: &Line, other: &Line) -> bool {
     };
 
     verdict(one) == verdict(other)
-        && TIMES.iter().chain(&[Measure::CatchUp]).all(is_close)
+        && TIMES.iter().chain(&[Measure::CatchUp, Measure::Latency]).all(is_close)
         && COUNTS.iter().all(|measure| worst(one, *measure) == worst(other, *measure))
 }
 

@@ -130,7 +130,8 @@ pub fn finding(texts: &Texts, finding: &Finding<'_>) -> String {
                 _ => return finding.to_string(),
             };
             let what = texts.fill(key, &[("n", value), ("time", &texts.duration(*value))]);
-            texts.fill(Key::ReportWorst, &[("case", &line(texts, cause)), ("what", &what), ("n", &cause.runs().len())])
+            let key = if cause.runs().len() > 1 { Key::ReportWorst } else { Key::ReportWorstOnce };
+            texts.fill(key, &[("case", &line(texts, cause)), ("what", &what), ("n", &cause.runs().len())])
         }
         Finding::NoClientsLeft(cause) => texts.fill(Key::ReportNoClientsLeft, &[("case", &line(texts, cause))]),
         Finding::CatchUp { us, init_limit_us } => {
