@@ -261,7 +261,7 @@ impl fmt::Display for ProtocolEvent {
             ProtocolEvent::DigestMismatchExplained { zxid } => {
                 write!(
                     f,
-                    "ignored a wrong digest from the leader at {zxid} (known ZooKeeper bug with containers or full counters)"
+                    "ignored a wrong digest from the leader at {zxid} (known ZooKeeper bug with containers, the root or full counters)"
                 )
             }
             ProtocolEvent::ConfigProposed { version, voters, observers } => {

@@ -1,4 +1,4 @@
-//! Tolerates two known bugs of Apache's leader in its digests.
+//! Tolerates three known bugs of Apache's leader in its digests.
 //!
 //! With each transaction, the leader sends the digest that it expects the data tree to have afterwards. If a follower's
 //! tree has another digest, the trees differ, and the follower must stop. But Apache's leader can be wrong: for some
@@ -13,9 +13,12 @@
 //!
 //! The second bug shows once a znode has had 2^31 children. The leader lets that counter wrap in its digests and its
 //! transactions, but no tree does. After such a transaction, digests can't be compared until one matches again.
+//!
+//! The third bug concerns the root. The leader keeps its pending changes under two names: "/" for its data and ACL, and ""
+//! as a parent. If both kinds are in the pipeline, it computes the root's digest from an outdated state.
 
 use crate::collections::BTreeMap;
-use crate::tree::{Tree, digest};
+use crate::tree::{Tree, digest, path};
 use crate::wire::snapshot_body::StatPersisted;
 use crate::wire::txn::{Txn, TxnBody};
 use alloc::string::String;
@@ -133,13 +136,20 @@ impl DigestTolerance {
                 (self.offset, self.mistyped) = (offset, mistyped);
                 true
             }
-            None if too_many && self.had_match => {
+            None if self.had_match && (too_many || changes_written_root(txn, tree)) => {
                 (self.offset, self.mistyped) = (offset, Vec::new());
                 true
             }
             None => false,
         }
     }
+}
+
+/// Whether a transaction changes the root or its children, in a tree whose root has had its data or ACL set.
+fn changes_written_root(txn: &Txn, tree: &Tree) -> bool {
+    let Some(root) = tree.stat(path::ROOT).filter(|root| root.version != 0 || root.aversion != 0) else { return false };
+    let sets_acl = matches!(&txn.body, TxnBody::SetAcl { path, .. } if path == path::ROOT);
+    sets_acl || [root.mzxid, root.pzxid].contains(&txn.header.zxid)
 }
 
 /// Whether a create gives its parent a negative counter. In old records, -1 means "one more".
@@ -267,6 +277,17 @@ mod tests {
             assert!(leader.tolerates_as_is(set("/c", 3)));
             assert_eq!(leader.tolerance.offset, 0);
         }
+    }
+
+    #[test]
+    fn a_wrong_digest_of_the_root_is_tolerated_only_if_clients_write_to_it() {
+        let mut leader = Leader::new();
+        assert!(leader.tolerates_as_is(create("/a")));
+        assert!(!leader.clone().tolerates(create("/b"), create("/c")));
+
+        assert!(leader.tolerates(set("/", 1), set("/", 2)) && leader.tolerates_as_is(set("/a", 1)));
+        assert!(!leader.clone().tolerates(set("/a", 2), set("/a", 3)));
+        assert!(leader.tolerates(create("/b"), multi([create("/b"), set("/", 3)].into())));
     }
 
     #[test]
