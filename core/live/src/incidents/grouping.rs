@@ -195,11 +195,20 @@ impl<'a> Sweep<'a> {
         self.others.push(moment(Kind::SlowSyncs { server: entry.server, longest_ms: took_ms }, entry));
     }
 
+    /// A follower that was shut down, or that dropped out long before, says nothing about the others.
+    fn has_seen_leader_go(&self) -> bool {
+        let last = self.stops.values().map(|stop| stop.at_ms).max().unwrap_or(0);
+        self.stops.values().any(|stop| match stop.event {
+            Event::StoppedServing { why: Some(_), .. } => last.saturating_sub(stop.at_ms) <= CAUSE_MS,
+            Event::StoppedServing { why: None, .. } => last.saturating_sub(stop.at_ms) <= TOGETHER_MS,
+            _ => false,
+        })
+    }
+
     fn finish(mut self, entries: &[Entry]) -> Vec<Incident> {
         if let Some(outage) = self.outage(Kind::NoLeader).filter(|_| self.serving.is_empty()) {
             // Servers that merely can't be reached may be working well.
-            let is_sure = self.stops.values().any(|stop| matches!(stop.event, Event::StoppedServing { .. }));
-            let writes = if is_sure { Writes::FailedAtMost } else { Writes::Unknown };
+            let writes = if self.has_seen_leader_go() { Writes::FailedAtMost } else { Writes::Unknown };
             self.elections.push(Incident { writes, ..outage });
         }
 

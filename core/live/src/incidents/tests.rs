@@ -268,3 +268,11 @@ fn a_server_that_goes_on_after_a_pause_blames_nobody_and_adds_no_incident() {
     let absence = (Kind::Lost(ServerId(1)), HOUR - 6000, Some(resumed + 40), Writes::LeaderStayed);
     assert_eq!(outline(&[follower(1, paused), follower(2, [])]), [absence]);
 }
+
+#[test]
+fn a_follower_that_was_stopped_before_the_lab_lost_all_servers_proves_no_outage() {
+    let stopped = (HOUR, Event::StoppedServing { leader: Some(ServerId(3)), why: None, stalled_ms: 0 });
+    let blind = || [(HOUR + 9000, Event::Unreachable { stalled_ms: 0 })];
+    let journals = [follower(1, [stopped]), follower(2, blind()), follower(3, blind())];
+    assert_eq!(outline(&journals)[0], (Kind::NoLeader, HOUR + 9000, None, Writes::Unknown));
+}
