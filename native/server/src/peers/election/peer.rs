@@ -213,15 +213,17 @@ impl Peer {
         }
     }
 
-    /// Makes new connections to its election port and to this one. `None` if it doesn't answer such checks.
+    /// Makes new connections to its election port and to this one. If it doesn't answer such checks, only the
+    /// lack of an election connection says something.
     pub async fn check_link(&self, quorum_port: u16, rules: &Rules) -> Option<Link> {
         let deadline = tokio::time::Instant::now() + CHECK_TIMEOUT;
-        let is_unknown = self.slot.lock().answers_checks.is_none();
-        if is_unknown && timeout_at(deadline, self.is_heard()).await.is_err() {
-            return Some(if self.slot.lock().was_refused { Link::Refused } else { Link::Silent });
-        }
-        if self.slot.lock().answers_checks == Some(false) {
-            return None;
+        if self.slot.lock().answers_checks != Some(true) {
+            if timeout_at(deadline, self.is_connected()).await.is_err() {
+                return Some(if self.slot.lock().was_refused { Link::Refused } else { Link::Silent });
+            }
+            if self.slot.lock().answers_checks != Some(true) {
+                return None;
+            }
         }
 
         let election = {
@@ -247,8 +249,8 @@ impl Peer {
         link_check::ask(&rules.security, &place.host, stream, greeting, self.id).await
     }
 
-    /// Waits for a connection on which the peer has sent a notification. It sends one on each new connection.
-    async fn is_heard(&self) {
+    /// Waits for an election connection, and for the peer's first notification ever.
+    async fn is_connected(&self) {
         {
             let mut slot = self.slot.lock();
             // A proxy may keep a connection that it couldn't pass on.
@@ -262,8 +264,8 @@ impl Peer {
             }
         }
 
-        let is_heard = |slot: &Slot| slot.connection.is_some() && !slot.is_unheard;
-        while !is_heard(&self.slot.lock()) {
+        let is_known = |slot: &Slot| slot.connection.is_some() && slot.answers_checks.is_some() && !slot.was_refused;
+        while !is_known(&self.slot.lock()) {
             sleep(CHECK_POLL_INTERVAL).await;
         }
     }
