@@ -92,6 +92,16 @@ test('workers compare three and five servers in maintenance, and a browser witho
   assert.deepEqual(tables[0], tables[1]);
 });
 
+test('the click that ends an edit starts the report of the edited deployment', async () => {
+  const { page } = await open('one-site');
+  await page.getByLabel('Session timeout (ms)').fill('6000');
+  await page.evaluate(() => {
+    document.activeElement.blur();
+    document.querySelector('.report-controls > .btn').click();
+  });
+  await page.getByText('6 Curator clients get LOST').waitFor({ timeout: 300_000 });
+});
+
 test('a wrong option is refused, and a long report shows progress and can be cancelled', async () => {
   const lab = await open('two-sites/tie-breaker');
   const { page } = lab;

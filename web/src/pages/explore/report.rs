@@ -15,6 +15,7 @@ use zebu_core::explore::{ExploreError, Options, TrialOutcome};
 use zebu_core::sim::deployment::Deployment;
 use zebu_lab_model::explore::report::jobs::{Jobs, Status};
 use zebu_lab_model::explore::report::wording;
+use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::{Key, Texts, deployments};
 
 const SLICE_MS: f64 = 35.0;
@@ -154,7 +155,11 @@ impl View {
         let deployments = self.deployments.clone();
         let onclick = self.on(move |memory, event: MouseEvent| {
             if !is_running {
-                memory.start(&deployments);
+                // The click may have ended an edit that is not drawn yet. The address has it already.
+                match browser::route() {
+                    Ok(Route::Explore(latest)) if !latest.is_empty() => memory.start(&latest),
+                    _ => memory.start(&deployments),
+                }
             } else if event.detail() < 2 {
                 // The second half of a double click doesn't cancel.
                 memory.jobs.cancel();
