@@ -171,7 +171,6 @@ impl ExplorePage {
                 self.show(list);
                 if let Some(wanted) = questions::wanted_report(&browser::hash()) {
                     report::answer(&self.deployments, wanted == WantedReport::Maintenance);
-                    browser::redirect(&self.route());
                 }
             }
             Err(RouteError::Explore(error)) => self.refusal = Some(error.into()),

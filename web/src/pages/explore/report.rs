@@ -60,7 +60,10 @@ pub fn answer(deployments: &[Deployment], has_maintenance: bool) {
     let view = MEMORY.with_borrow_mut(|memory| {
         memory.jobs.options = Options::default();
         memory.jobs.options.maintenance = has_maintenance;
-        memory.start(deployments);
+        // Back from a run returns to the table as it was.
+        if memory.destination.is_none() || !matches!(memory.jobs.status(deployments), Status::Done(_)) {
+            memory.start(deployments);
+        }
         memory.view.clone()
     });
     view.inspect(|view| view.redraw.force_update());
