@@ -13,8 +13,6 @@ use core::fmt;
 /// For whom the findings hold.
 pub const HOLDS_FOR: &str = "These results are for Zebu's servers. Apache ZooKeeper differs in some failures.";
 
-const OVERLAP: &str = "If applications keep their locks until LOST, two can hold the same";
-
 /// One sentence about a deployment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -25,12 +23,15 @@ pub enum Finding<'a> {
     Maintenance { stopped: usize, tried: usize },
     /// What it survives.
     Survival(Conclusion),
-    /// The highest value of all single failures in which it ends.
+    /// The highest value of all single or given failures in which it ends.
     Worst { measure: Measure, line: &'a Line, value: u64 },
     /// The longest time that a server with an empty disk takes until it serves, and the time of `initLimit`.
     CatchUp { us: u64, init_limit_us: u64 },
     /// Writes stop in this failure of a site only because no client is left.
     NoClientsLeft(&'a Line),
+    /// Sessions expire in some run. Curator notices silence after two thirds of the session timeout, and reports `LOST`
+    /// a whole timeout later. So it can be that much later than the expiry, whatever the runs have shown.
+    TwoLeaders { us: u64 },
 }
 
 impl Finding<'_> {
@@ -40,7 +41,10 @@ impl Finding<'_> {
             Finding::Violates { .. } => true,
             Finding::Maintenance { stopped, .. } => *stopped > 0,
             Finding::Survival(conclusion) => conclusion.is_bad(),
-            Finding::Worst { .. } | Finding::CatchUp { .. } | Finding::NoClientsLeft(_) => false,
+            Finding::Worst { .. }
+            | Finding::CatchUp { .. }
+            | Finding::NoClientsLeft(_)
+            | Finding::TwoLeaders { .. } => false,
         }
     }
 
@@ -73,10 +77,11 @@ impl Report {
             |line: &&Line| line.situation().scope() == Scope::Site && line.outcomes().stop() == Some(Stop::NoClients);
         all.extend(lines.iter().find(lacks_clients).map(Finding::NoClientsLeft));
 
-        for measure in
-            [Measure::Outage, Measure::WriteWait, Measure::SessionsLost, Measure::LocksLost, Measure::Overlap]
-        {
+        for measure in [Measure::Outage, Measure::WriteWait, Measure::SessionsLost, Measure::LocksLost] {
             all.extend(self.worst(measure).map(|(line, value)| Finding::Worst { measure, line, value }));
+        }
+        if lines.iter().flat_map(Line::runs).any(|run| run.sessions_lost > 0) {
+            all.push(Finding::TwoLeaders { us: u64::from(self.deployment.granted_session_ms()) * 2000 / 3 });
         }
         if self.deployment.data_mb > 0
             && let Some((_, us)) = self.worst(Measure::CatchUp)
@@ -88,9 +93,12 @@ impl Report {
         all
     }
 
-    /// The first single failure with the highest value, unless that is 0.
+    /// The first single or given failure with the highest value, unless that is 0.
     fn worst(&self, measure: Measure) -> Option<(&Line, u64)> {
-        let singles = self.lines_by_role().iter().filter(|line| matches!(line.situation(), Situation::Single(_)));
+        let singles = self
+            .lines_by_role()
+            .iter()
+            .filter(|line| matches!(line.situation(), Situation::Single(_) | Situation::Given(_)));
         let values = singles.map(|line| (line, line.outcomes().figure(measure).worst));
         values.filter(|(_, value)| (1..Figure::ENDLESS).contains(value)).rev().max_by_key(|(_, value)| *value)
     }
@@ -121,7 +129,6 @@ impl fmt::Display for Finding<'_> {
                     Measure::Outage => write!(f, "Writes pause for {:.1} s", seconds(value)),
                     Measure::WriteWait => write!(f, "A client waits for {:.1} s", seconds(value)),
                     Measure::LocksLost => write!(f, "Curator clients that get LOST: {value}"),
-                    Measure::Overlap => write!(f, "{OVERLAP} for {:.1} s", seconds(value)),
                     _ => write!(f, "Sessions lost: {value}"),
                 }?;
                 match line.runs().len() {
@@ -129,6 +136,11 @@ impl fmt::Display for Finding<'_> {
                     runs => write!(f, " in the worst of {runs} runs ({line})."),
                 }
             }
+            Self::TwoLeaders { us } => write!(
+                f,
+                "If an application that is cut off leads until LOST, two can lead for {:.1} s: 2/3 of the session timeout.",
+                seconds(us)
+            ),
             Self::NoClientsLeft(line) => {
                 write!(f, "If {line}, a quorum remains, but no client reaches it.")
             }

@@ -49,6 +49,7 @@ fn the_worst_run_of_a_server_is_the_one_in_which_it_leads() {
 fn two_sites_depend_on_the_larger_one_and_whole_runs_confirm_each_row() {
     let report = report(&Deployment { leader: Some(ServerId(5)), ..Preset::TwoSites.deployment() });
     assert_eq!(sentences(&report)[..2], ["Survives any one server.", "Does not survive the loss of site A."]);
+    assert!(report.findings().contains(&Finding::TwoLeaders { us: 12_000_000 }));
 
     let figures = |run: TrialOutcome| {
         let clients = Vec::from_iter(run.sites().iter().map(|site| (site.disconnected, site.locks_lost)));

@@ -126,13 +126,13 @@ pub fn finding(texts: &Texts, finding: &Finding<'_>) -> String {
                 Measure::WriteWait => Key::ReportWorstWriteWaitUs,
                 Measure::SessionsLost => Key::ReportWorstSessionsLost,
                 Measure::LocksLost => Key::ReportWorstLocksLost,
-                Measure::Overlap => Key::ReportWorstOverlapUs,
                 _ => return finding.to_string(),
             };
             let what = texts.fill(key, &[("n", value), ("time", &texts.duration(*value))]);
             let key = if cause.runs().len() > 1 { Key::ReportWorst } else { Key::ReportWorstOnce };
             texts.fill(key, &[("case", &line(texts, cause)), ("what", &what), ("n", &cause.runs().len())])
         }
+        Finding::TwoLeaders { us } => texts.fill(Key::ReportTwoLeaders, &[("time", &texts.duration(*us))]),
         Finding::NoClientsLeft(cause) => texts.fill(Key::ReportNoClientsLeft, &[("case", &line(texts, cause))]),
         Finding::CatchUp { us, init_limit_us } => {
             let key = if us <= init_limit_us { Key::ReportCatchUpWithin } else { Key::ReportCatchUpLater };
