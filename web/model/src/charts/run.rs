@@ -108,7 +108,10 @@ impl Run<'_> {
 
     fn sessions(&self) -> Series {
         let mut series = self.count(("expired", Key::ChartExpired), Tone::Bad, |sample| sample.expired_sessions.into());
-        series.totals[1] = self.total(Key::ChartConnectsTotal, |sample| sample.connects.into());
+        series.totals[1] = match sum(self.samples(), |sample| sample.abandoned_sessions.into()) {
+            0 => self.total(Key::ChartConnectsTotal, |sample| sample.connects.into()),
+            abandoned => self.t.fill(Key::ChartAbandoned, &[("n", &abandoned)]),
+        };
         series
     }
 

@@ -89,9 +89,15 @@ impl Experience {
         self.heard = Some(now);
     }
 
+    /// Returns whether a Java client ends its session now, before the ensemble has.
+    pub fn abandons_session(&mut self, now: Instant, session_timeout: Duration) -> bool {
+        let is_due = self.heard.take_if(|heard| now.since(*heard) > session_timeout * 4 / 3).is_some();
+        self.has_abandoned_session |= is_due;
+        is_due && self.sessions_lost == 0
+    }
+
     /// Returns whether Curator reports `LOST` now.
     pub fn on_time(&mut self, now: Instant, session_timeout: Duration) -> bool {
-        self.has_abandoned_session |= self.heard.is_some_and(|heard| now.since(heard) > session_timeout * 4 / 3);
         self.in_doubt_since.is_some_and(|since| now.since(since) > session_timeout) && self.on_expired(now)
     }
 

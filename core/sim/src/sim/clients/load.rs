@@ -469,6 +469,9 @@ impl Clients {
     fn check_locks(&mut self, cx: &Context, id: ClientId) {
         let timeout = Duration::from_millis(cx.options.deployment().map_or(0, Deployment::granted_session_ms).into());
         self.note_locks(cx, id, |client, now| client.on_time(now, timeout));
+        if self.note(cx, id, |client, now| client.abandons_session(now, timeout)) {
+            self.measure(cx, |measurements, now| measurements.at(now).abandoned_sessions += 1);
+        }
     }
 
     /// How long a snapshot takes on a link. Before the load begins, all servers have the data already.

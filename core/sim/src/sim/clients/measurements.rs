@@ -26,6 +26,8 @@ pub struct Sample {
     pub connects: u32,
     /// Sessions that the ensemble has expired, whether their clients know it or not.
     pub expired_sessions: u32,
+    /// Sessions that Apache's Java client would have ended by itself.
+    pub abandoned_sessions: u32,
     /// Clients that would have given up their locks with Curator.
     pub lost_locks: u32,
     /// The longest time that one of them held on to its locks after its session had expired.
