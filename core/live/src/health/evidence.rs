@@ -134,12 +134,18 @@ impl Evidence {
         caveats
     }
 
-    /// While others follow a leader that was not found, a server that tells nothing may be that leader.
+    /// A firewall can refuse connections to a server that works, and Apache's leader may look as if it had no leader. So
+    /// if others serve, they must be seen to do that without it.
     fn is_out(&self, server: ServerId) -> bool {
-        let follows = |one: &Examined| !one.members.is_empty() || one.concerns.iter().any(Concern::is_lasting);
+        let is_absent = |concern: &Concern| {
+            matches!(concern, Concern::Down | Concern::NoLeader | Concern::NoAnswer | Concern::NotFound)
+        };
+        let serving = self.servers.iter().filter(|(_, one)| !one.concerns.iter().any(is_absent));
+        let serving: Servers = serving.map(|(id, _)| *id).collect();
+
         match self.concerns(server)[..] {
-            [Concern::Down] => true,
-            [Concern::NoLeader] => self.leader().is_some() || !self.servers.values().any(follows),
+            [Concern::Down] => serving.is_empty() || (self.leader().is_some() && self.is_quorum(&serving)),
+            [Concern::NoLeader] => serving.is_empty() || self.leader().is_some(),
             _ => false,
         }
     }

@@ -155,7 +155,11 @@ fn a_server_that_is_out_may_be_restarted_unless_it_may_be_the_leader() {
     assert!(leaderless.health().servers.iter().all(|server| server.verdict == StopVerdict::AlreadyOut));
 
     let followed = changed(leaderless, &[2], |server| *server = Concern::NoFigures.into());
-    assert_eq!(answers(&followed), "ynn");
+    assert_eq!(answers(&followed), "nnn");
+
+    let hidden = changed(three(), &[1, 2], |server| *server = Concern::Down.into());
+    let hidden = changed(hidden, &[3], |server| server.reaches.clear());
+    assert_eq!(answers(&hidden), "nnn", "the leader still has a quorum");
 }
 
 #[test]
