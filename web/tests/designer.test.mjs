@@ -103,5 +103,5 @@ test('the search of the course leads to a comparison', async () => {
   await lab.page.getByRole('searchbox').fill('data centre');
   await lab.page.getByRole('link', { name: 'Two sites or three' }).click();
   await site(lab.page, 'C').waitFor();
-  assert.match(lab.page.url(), /#\/explore\/two-sites\/tie-breaker$/);
+  assert.match(lab.page.url(), /#\/explore\/two-sites\/tie-breaker\?report$/);
 });

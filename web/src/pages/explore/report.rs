@@ -15,7 +15,6 @@ use zebu_core::explore::{ExploreError, Options, TrialOutcome};
 use zebu_core::sim::deployment::Deployment;
 use zebu_lab_model::explore::report::jobs::{Jobs, Status};
 use zebu_lab_model::explore::report::wording;
-use zebu_lab_model::route::Route;
 use zebu_lab_model::texts::{Key, Texts, deployments};
 
 const SLICE_MS: f64 = 35.0;
@@ -35,6 +34,8 @@ thread_local! {
 struct Memory {
     jobs: Jobs,
     was_started: bool,
+    /// The button was pressed. That may have ended an edit, so the report waits for the next render.
+    is_asked_for: bool,
     workers: Workers,
     /// The page, while it is open.
     view: Option<View>,
@@ -108,6 +109,12 @@ struct View {
 
 impl View {
     fn after_render(self) -> Option<Timeout> {
+        if MEMORY.with_borrow_mut(|memory| std::mem::take(&mut memory.is_asked_for)) {
+            MEMORY.with_borrow_mut(|memory| memory.start(&self.deployments));
+            self.redraw.force_update();
+            return None;
+        }
+
         if let Some(selector) = MEMORY.with_borrow_mut(|memory| memory.destination.take()) {
             browser::scroll_to(selector);
         }
@@ -155,14 +162,9 @@ impl View {
 
     /// One button starts and cancels, so that it keeps the focus.
     fn button(&self, is_running: bool) -> Html {
-        let deployments = self.deployments.clone();
         let onclick = self.on(move |memory, event: MouseEvent| {
             if !is_running {
-                // The click may have ended an edit that is not drawn yet. The address has it already.
-                match browser::route() {
-                    Ok(Route::Explore(latest)) if !latest.is_empty() => memory.start(&latest),
-                    _ => memory.start(&deployments),
-                }
+                memory.is_asked_for = true;
             } else if event.detail() < 2 {
                 // The second half of a double click doesn't cancel.
                 memory.jobs.cancel();
