@@ -26,8 +26,8 @@ struct Sweep<'a> {
     epoch: Option<Epoch>,
     version: Option<Zxid>,
     serving: BTreeSet<ServerId>,
-    /// The epoch in which each server leads, by its own word.
-    leading: BTreeMap<ServerId, Epoch>,
+    /// The epoch in which each server leads by its own word, and whether that is from its journal.
+    leading: BTreeMap<ServerId, (Epoch, bool)>,
     /// Why the other servers don't serve, if they have stopped in this epoch.
     stops: BTreeMap<ServerId, &'a Entry>,
     elections: Vec<Incident>,
@@ -37,7 +37,7 @@ struct Sweep<'a> {
 impl<'a> Sweep<'a> {
     fn take(&mut self, entry: &'a Entry) {
         let server = entry.server;
-        let is_deposed = self.leading.get(&server).is_some_and(|epoch| Some(*epoch) < self.epoch);
+        let is_deposed = self.leading.get(&server).is_some_and(|(epoch, _)| Some(*epoch) < self.epoch);
         match &entry.event {
             // A leader that was replaced takes until `syncLimit` to notice. That is still a part of the election.
             Event::LearnerLost(_) | Event::LearnerJoined(_) if is_deposed => {}
@@ -71,12 +71,20 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    /// A leader that doesn't answer may be paused, and still take itself for the leader when it goes on.
     fn stops_serving(&mut self, entry: &Entry) {
         self.serving.remove(&entry.server);
-        if !matches!(entry.event, Event::Unreachable { .. }) {
-            self.leading.remove(&entry.server);
+        self.set_leading(entry, None);
+    }
+
+    /// A sample doesn't overrule a journal. A leader that was paused still takes itself for the leader when it goes on.
+    fn set_leading(&mut self, entry: &Entry, epoch: Option<Epoch>) {
+        if entry.is_sampled && self.leading.get(&entry.server).is_some_and(|(_, is_journals)| *is_journals) {
+            return;
         }
+        match epoch {
+            Some(epoch) => self.leading.insert(entry.server, (epoch, !entry.is_sampled)),
+            None => self.leading.remove(&entry.server),
+        };
     }
 
     fn serves(&mut self, entry: &Entry, leader: Option<(ServerId, Epoch)>) {
@@ -98,10 +106,7 @@ impl<'a> Sweep<'a> {
             self.epoch = self.epoch.max(Some(epoch));
         }
 
-        match leader.filter(|(leader, _)| *leader == entry.server) {
-            Some((_, epoch)) => self.leading.insert(entry.server, epoch),
-            None => self.leading.remove(&entry.server),
-        };
+        self.set_leading(entry, leader.filter(|(leader, _)| *leader == entry.server).map(|(_, epoch)| epoch));
         self.serving.insert(entry.server);
         self.stops.remove(&entry.server);
         self.regain(entry.server, entry);

@@ -256,9 +256,12 @@ fn a_server_that_goes_on_after_a_pause_blames_nobody_and_adds_no_incident() {
     let silent = (HOUR - 6000, Event::Unreachable { stalled_ms: 0 });
     let elects = [(HOUR, stops(StandDown::LeaderSilent, 9000)), (HOUR + 200, serves(2, 2))];
     let deposed = [(resumed, lost(1)), (resumed, lost(2)), (resumed + 1500, stops(StandDown::LostQuorum, 0))];
-    let events = [silent.clone()].into_iter().chain(deposed).chain([(resumed + 1600, serves(2, 2))]);
+    let events = deposed.into_iter().chain([(resumed + 1600, serves(2, 2))]);
+    let mut samples = Journal::new(ServerId(3), 0, true);
+    samples.add(silent.0, silent.1.clone());
+    samples.add(resumed - 5, Event::Serving { leader: None });
 
-    let mut journals = [follower(1, elects.clone()), follower(2, elects), follower(3, events)];
+    let mut journals = [follower(1, elects.clone()), follower(2, elects), follower(3, events), samples];
     journals[2].add_stall(Stall { from_ms: resumed, to_ms: resumed + 1500 });
     let kinds: Vec<Kind> = outline(&journals).into_iter().map(|(kind, ..)| kind).collect();
     assert_eq!(kinds, [elected(2, 2), elected(3, 1)]);
