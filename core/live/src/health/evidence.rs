@@ -125,6 +125,7 @@ impl Evidence {
         for (id, server) in remaining() {
             let slow = server.sync_us.filter(|us| *us >= SLOW_SYNC_US);
             caveats.extend(slow.map(|us| Caveat::SlowDisk { server: *id, ms: us / 1000 }));
+            caveats.extend(server.short_of.map(|_| Caveat::NoRoom(*id)));
         }
         caveats.push(Caveat::RoomForClients);
         caveats.extend(is_election.then_some(Caveat::LargeMessages));

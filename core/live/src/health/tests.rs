@@ -136,6 +136,7 @@ fn a_voter_without_room_stops_growth_but_counts_for_the_quorum() {
 
     let health = evidence.health();
     assert_eq!((health.writes, health.spare), (WriteState::NoRoom(ServerId(2)), Some(1)));
+    assert!(health.servers[0].caveats.contains(&Caveat::NoRoom(ServerId(2))));
 }
 
 #[test]
