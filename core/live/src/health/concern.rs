@@ -19,6 +19,8 @@ pub enum Concern {
     /// A write has not reached its disk within so many milliseconds.
     DiskWaits(u64),
     DiskFull,
+    /// It is short of disk or memory, and a server that would not refuse new data for it leads or may lead.
+    NoRoom,
     DiskFails,
     LacksFiles,
     CannotReach(ServerId),
@@ -60,6 +62,7 @@ impl Concern {
             | Concern::WritesWait(_)
             | Concern::DiskWaits(_)
             | Concern::DiskFull
+            | Concern::NoRoom
             | Concern::DiskFails
             | Concern::LacksFiles
             | Concern::CannotReach(_)
@@ -110,6 +113,7 @@ impl fmt::Display for Finding {
             Concern::WritesWait(ms) => write!(f, "writes have waited at leader {id} for {:.1} s", seconds(ms)),
             Concern::DiskWaits(ms) => write!(f, "a write has waited {:.1} s for the disk of server {id}", seconds(ms)),
             Concern::DiskFull => write!(f, "the disk of server {id} is full"),
+            Concern::NoRoom => write!(f, "server {id} is short of disk or memory (see its log)"),
             Concern::DiskFails => write!(f, "server {id} can't write to its disk (see its log)"),
             Concern::LacksFiles => write!(f, "server {id} has lost files (see its log)"),
             Concern::CannotReach(other) => write!(f, "server {id} can't reach server {other}"),

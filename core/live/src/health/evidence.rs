@@ -28,7 +28,7 @@ pub struct Examined {
     pub sync_us: Option<u64>,
     /// The servers that are in sync with it, if it leads and tells that.
     pub learners: Option<Vec<ServerId>>,
-    /// It has too little of this for more data. It still counts for a quorum.
+    /// It has too little of this for more data. It still counts for a quorum, unless a foreign server may lead.
     pub short_of: Option<Resource>,
     /// It has `leaderServes=no`.
     pub refuses_clients_as_leader: bool,
@@ -92,6 +92,18 @@ impl From<&Checkup> for Examined {
 }
 
 impl Examined {
+    fn serves(&self) -> bool {
+        let is_absent = |concern: &Concern| {
+            matches!(concern, Concern::Down | Concern::NoLeader | Concern::NoAnswer | Concern::NotFound)
+        };
+        !self.concerns.iter().any(is_absent)
+    }
+
+    /// Whether it runs Apache's server or an older Zebu.
+    fn is_foreign(&self) -> bool {
+        self.serves() && self.refused.is_none()
+    }
+
     fn failure_to_reach(&self, other: ServerId) -> Concern {
         let is_refused = self.refused.as_ref().is_some_and(|ids| ids.contains(&other));
         if is_refused { Concern::HandshakeFails(other) } else { Concern::CannotReach(other) }
@@ -138,12 +150,7 @@ impl Evidence {
     /// A firewall can refuse connections to a server that works, and Apache's leader may look as if it had no leader. So
     /// if others serve, they must be seen to do that without it.
     fn is_out(&self, server: ServerId) -> bool {
-        let is_absent = |concern: &Concern| {
-            matches!(concern, Concern::Down | Concern::NoLeader | Concern::NoAnswer | Concern::NotFound)
-        };
-        let serving = self.servers.iter().filter(|(_, one)| !one.concerns.iter().any(is_absent));
-        let serving: Servers = serving.map(|(id, _)| *id).collect();
-
+        let serving: Servers = self.servers.iter().filter(|(_, one)| one.serves()).map(|(id, _)| *id).collect();
         match self.concerns(server)[..] {
             [Concern::Down] => serving.is_empty() || (self.leader().is_some() && self.is_quorum(&serving)),
             [Concern::NoLeader] => serving.is_empty() || self.leader().is_some(),
@@ -229,7 +236,8 @@ impl Evidence {
         let voters = self.voters();
         let is_unread = |id: &ServerId| self.concerns(*id).iter().any(|concern| !concern.is_fault());
         let is_short = |id: &&ServerId| self.servers.get(id).is_some_and(|server| server.short_of.is_some());
-        if let Some(short) = self.leader().and(voters.iter().find(is_short)) {
+        let refusing_leader = self.leader().filter(|leader| !self.servers[leader].is_foreign());
+        if let Some(short) = refusing_leader.and(voters.iter().find(is_short)) {
             return WriteState::NoRoom(*short);
         }
 
@@ -249,8 +257,14 @@ impl Evidence {
     /// in an election.
     fn has_only_latent_faults(&self) -> bool {
         let is_latent = |concern: &Concern| {
-            matches!(concern, Concern::DiskFull | Concern::DiskFails | Concern::LacksFiles | Concern::HandshakeFails(_))
-                || !concern.is_fault()
+            matches!(
+                concern,
+                Concern::DiskFull
+                    | Concern::DiskFails
+                    | Concern::LacksFiles
+                    | Concern::NoRoom
+                    | Concern::HandshakeFails(_)
+            ) || !concern.is_fault()
         };
         let Some(leader) = self.leader().and_then(|id| self.servers.get(&id)) else { return false };
         let is_cut =
@@ -346,6 +360,11 @@ impl Evidence {
             self.leader().filter(|leader| *leader != id).and_then(|leader| self.servers[&leader].learners.as_ref());
         if concerns == [Concern::NoAnswer] && learners.is_some_and(|learners| !learners.contains(&id)) {
             concerns = vec![Concern::Behind];
+        }
+
+        // Such a leader refuses no write for it, so it has to leave.
+        if server.short_of.is_some() && self.servers.values().any(Examined::is_foreign) {
+            concerns.push(Concern::NoRoom);
         }
 
         // Unless it finds a new leader, it will be out after `syncLimit`.

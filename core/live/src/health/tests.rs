@@ -203,3 +203,11 @@ fn a_leader_that_takes_no_clients_needs_another_server() {
         assert_eq!(answers(&with(healthy, other, Concern::NoLeader)).matches('y').count(), 1);
     }
 }
+
+#[test]
+fn beside_apache_a_voter_without_room_does_not_count() {
+    let short = changed(three(), &[1], |server| server.short_of = Some(crate::checkup::Resource::Disk));
+    for apache in [2, 3] {
+        assert_eq!(answers(&changed(short.clone(), &[apache], |server| server.refused = None)), "ynn");
+    }
+}

@@ -222,6 +222,7 @@ fn finding(t: &Texts, Finding { server, concern }: &Finding, alike: &[ServerId])
         Concern::WritesWait(ms) => (Key::ConcernWritesWait, length(t, *ms)),
         Concern::DiskWaits(ms) => (Key::ConcernDiskWaits, length(t, *ms)),
         Concern::DiskFull => (Key::ConcernDiskFull, String::new()),
+        Concern::NoRoom => (Key::ConcernNoRoom, String::new()),
         Concern::DiskFails => (Key::ConcernDiskFails, String::new()),
         Concern::LacksFiles => (Key::ConcernLacksFiles, String::new()),
         Concern::CannotReach(other) => (Key::ConcernCannotReach, other.to_string()),
