@@ -259,7 +259,7 @@ mod tests {
             (said(WriteState::Ready, Some(0), Some(0)), Tone::Weak, "One more failure can stop them."),
             (said(WriteState::Succeed, Some(0), Some(1)), Tone::Unknown, "but not everything can be checked."),
             (said(WriteState::Wait(4000), Some(1), Some(1)), Tone::Bad, "for at least 4.0 s."),
-            (said(WriteState::NoRoom(ServerId(2)), Some(1), Some(1)), Tone::Bad, "Reads and deletes go on."),
+            (said(WriteState::NoRoom(ServerId(2)), Some(1), Some(1)), Tone::Bad, "server 2 has no room."),
             (said(WriteState::Fail, None, None), Tone::Bad, "no leader has a working quorum."),
         ] {
             assert!(found.0 == tone && found.1.ends_with(ending), "{found:?}");
