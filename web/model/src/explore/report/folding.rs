@@ -5,6 +5,9 @@ use zebu_core::explore::{Apache, Line, Measure, SharedLine};
 /// Clients hardly feel a wait below this, or such a difference between two waits.
 const SLIGHT_US: u64 = 1_000_000;
 
+/// Latencies are alike if they differ by at most this, or by a factor of two.
+const SLIGHT_LATENCY_US: u64 = 50_000;
+
 const TIMES: [Measure; 2] = [Measure::Outage, Measure::WriteWait];
 const COUNTS: [Measure; 3] = [Measure::Disconnected, Measure::SessionsLost, Measure::LocksLost];
 
@@ -54,8 +57,11 @@ fn have_like_effects(one: &Line, other: &Line) -> bool {
         a.abs_diff(b) <= SLIGHT_US.max(a.min(b) / 5)
     };
 
+    let [a, b] = [one, other].map(|line| worst(line, Measure::Latency));
+
     verdict(one) == verdict(other)
-        && TIMES.iter().chain(&[Measure::CatchUp, Measure::Latency]).all(is_close)
+        && a.abs_diff(b) <= SLIGHT_LATENCY_US.max(a.min(b))
+        && TIMES.iter().chain(&[Measure::CatchUp]).all(is_close)
         && COUNTS.iter().all(|measure| worst(one, *measure) == worst(other, *measure))
 }
 
