@@ -287,7 +287,9 @@ mod tests {
 
         assert!(leader.tolerates(set("/", 1), set("/", 2)) && leader.tolerates_as_is(set("/a", 1)));
         assert!(!leader.clone().tolerates(set("/a", 2), set("/a", 3)));
-        assert!(leader.tolerates(create("/b"), multi([create("/b"), set("/", 3)].into())));
+
+        let second = TxnBody::CreateContainer { path: "/b".into(), data: None, acl: Vec::new(), parent_cversion: 2 };
+        assert!(leader.tolerates(second.clone(), multi([second, set("/", 3)].into())));
     }
 
     #[test]
