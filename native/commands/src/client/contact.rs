@@ -128,22 +128,23 @@ impl Contact {
         Ok(Counters::of(|name| text.lines().find_map(|line| figure(name, line))))
     }
 
-    /// The members by its own configuration, and whether both of its data directories have files.
+    /// The members by its own configuration, and whether its directories for snapshots and for logs have files.
     ///
     /// # Errors
     /// `conf` is disabled, or there is no answer in time.
-    pub async fn installation(&self, limit: Duration) -> Result<(Option<Ensemble>, bool), Concern> {
+    pub async fn installation(&self, limit: Duration) -> Result<(Option<Ensemble>, [bool; 2]), Concern> {
         if let (Some(admin), Some(sizes)) = (&self.admin, self.command("dirs", limit).await) {
             let identity = Identity::at_admin_port(admin, limit).await.map_err(|_| Concern::NoAnswer)?;
             // With weights, a majority of the voters may be no quorum.
             if !identity.has_only_voters {
-                return Ok((identity.members, ["datadir_size", "logdir_size"].iter().all(|name| sizes[name] != 0)));
+                return Ok((identity.members, ["datadir_size", "logdir_size"].map(|name| sizes[name] != 0)));
             }
         }
 
         let (conf, address) = (self.word("conf", limit).await?, self.client.as_ref().ok_or(Concern::NotFound)?);
         let identity = Identity::of_conf(&conf, address).ok_or(Concern::NoAnswer)?;
-        Ok((identity.members, !conf.lines().any(|line| matches!(line.trim(), "dataDirSize=0" | "dataLogSize=0"))))
+        let has_files = ["dataDirSize=0", "dataLogSize=0"].map(|empty| conf.lines().all(|line| line.trim() != empty));
+        Ok((identity.members, has_files))
     }
 
     async fn command(&self, name: &str, limit: Duration) -> Option<Value> {

@@ -152,17 +152,24 @@ async fn first_look(contact: Contact, limit: Duration) -> Result<Serving, Concer
 
 async fn figures(contact: &Contact, limit: Duration) -> Own {
     let mut examined = Examined::default();
+    let counters = contact.counters(limit).await.and_then(|all| all.syncs.map(|_| all).ok_or(Concern::NoFigures));
     match contact.installation(limit).await {
         Ok((members, has_files)) => {
             examined.members.extend(members);
-            examined.concerns.extend((!has_files).then_some(Concern::LacksFiles));
+            let has_logged = counters.as_ref().is_ok_and(|all| all.syncs > Some(0));
+            examined.concerns.extend(lacks_files(has_files, has_logged).then_some(Concern::LacksFiles));
         }
         Err(concern) => examined.concerns.push(concern),
     }
 
-    let counters = contact.counters(limit).await.and_then(|all| all.syncs.map(|_| all).ok_or(Concern::NoFigures));
     examined.concerns.extend(counters.clone().err());
     Own::Figures(examined, counters.ok())
+}
+
+/// One directory is rightly empty until the first transaction is logged. Which one is not certain, since some versions of
+/// Apache's server swap the two sizes.
+fn lacks_files(has_files: [bool; 2], has_logged: bool) -> bool {
+    if has_logged { has_files.contains(&false) } else { !has_files.contains(&true) }
 }
 
 /// A check of the root's version goes to every disk like any write, whether it succeeds or not, and changes nothing.
@@ -240,5 +247,16 @@ impl Serving {
 
     async fn zxid(&self, limit: Duration) -> Option<Zxid> {
         Some(self.contact.status(limit).await?.ok()?.zxid)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_empty_directory_is_a_loss_only_after_a_transaction_was_logged() {
+        let cases = [([true, false], false), ([true, false], true), ([false, false], false), ([true, true], true)];
+        assert_eq!(cases.map(|(has_files, has_logged)| lacks_files(has_files, has_logged)), [false, true, true, false]);
     }
 }
