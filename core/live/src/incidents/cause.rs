@@ -1,11 +1,14 @@
 //! Finds what has stopped the writes. A server is named only for what was seen of itself, since each side of a cut link
 //! reports the other as lost.
 
-use super::{CAUSE_MS, Entry, Event, Incident, Kind, TOGETHER_MS, Writes};
+use super::{CAUSE_MS, Entry, Event, Incident, Kind, TOGETHER_MS, Witness, Writes};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::protocol_event::StandDown;
+
+/// A server that still worked so many milliseconds into an outage has not caused it by going away.
+const STILL_THERE_MS: i64 = 1000;
 
 /// Why writes failed or waited.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,7 +24,7 @@ pub enum Cause {
 }
 
 /// The cause of an outage or a stall. The entries are in order of time.
-pub(super) fn find(incident: &Incident, entries: &[Entry]) -> Option<Cause> {
+pub(super) fn find(incident: &Incident, entries: &[Entry], witnesses: &[Witness]) -> Option<Cause> {
     if incident.writes == Writes::Unknown || !(incident.is_outage() || incident.kind == Kind::Stall) {
         return None;
     }
@@ -36,7 +39,7 @@ pub(super) fn find(incident: &Incident, entries: &[Entry]) -> Option<Cause> {
         _ => None,
     });
 
-    let gone = gone(incident, leader, since(CAUSE_MS));
+    let gone = gone(incident, since(CAUSE_MS), witnesses);
     let disks: BTreeSet<ServerId> =
         since(0).iter().filter(|entry| is_about_disk(entry)).map(|one| one.server).collect();
     if !gone.is_empty() {
@@ -51,14 +54,19 @@ pub(super) fn find(incident: &Incident, entries: &[Entry]) -> Option<Cause> {
     }
 }
 
-fn gone(incident: &Incident, leader: Option<ServerId>, entries: &[Entry]) -> BTreeSet<ServerId> {
+/// An operator may restart a healthy server during an outage, so what counts is when a server was last there.
+fn gone(incident: &Incident, entries: &[Entry], witnesses: &[Witness]) -> BTreeSet<ServerId> {
+    let limit_ms = incident.from_ms.saturating_add(STILL_THERE_MS).min(incident.until_ms());
+    let has_run_on = |server: &ServerId| {
+        let mut journals = witnesses.iter().filter(|one| one.server == *server && !one.is_sampled);
+        journals.any(|one| one.from_ms <= incident.from_ms && one.to_ms > limit_ms)
+    };
+
     let mut gone = BTreeSet::new();
-    for Entry { at_ms, server, event, .. } in entries {
-        let is_in_time = *at_ms <= incident.until_ms();
+    for Entry { at_ms, since_ms, server, event, .. } in entries {
         match event {
-            // An election can be over before the lab misses the old leader.
-            Event::Unreachable { .. } if is_in_time || Some(*server) == leader => gone.insert(*server),
-            Event::Started if is_in_time => gone.insert(*server),
+            Event::Unreachable { .. } if since_ms.unwrap_or(*at_ms) <= limit_ms => gone.insert(*server),
+            Event::Started if *at_ms <= incident.until_ms() && !has_run_on(server) => gone.insert(*server),
             Event::Serving { .. } if *at_ms < incident.from_ms => gone.remove(server),
             _ => continue,
         };

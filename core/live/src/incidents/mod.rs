@@ -206,7 +206,7 @@ impl Chronicle {
 
         chronicle.incidents = newest(merging::merge(incidents));
         for incident in &mut chronicle.incidents {
-            incident.cause = cause::find(incident, &entries);
+            incident.cause = cause::find(incident, &entries, &chronicle.witnesses);
         }
         chronicle
     }

@@ -237,7 +237,14 @@ fn only_what_was_seen_of_a_server_itself_makes_it_the_cause() {
 
     let cut_off = [Event::LearnerLost(one), Event::LearnerLost(two), stops(StandDown::LostQuorum, 9000)];
     assert_eq!(cause(&with_leader(cut_off.map(|event| (HOUR - 10, event)).into())), Some(Cause::Contact(three)));
-    assert_eq!(cause(&with_leader(vec![(HOUR + 900, unreachable())])), Some(Cause::Gone(vec![three])));
+    let mut missed_late = with_leader(vec![(HOUR + 900, unreachable())]);
+    missed_late[2].entries[1].since_ms = Some(HOUR - 9100);
+    assert_eq!(cause(&missed_late), Some(Cause::Gone(vec![three])));
+
+    let mut restarted_meanwhile = with_leader(Vec::new());
+    restarted_meanwhile[0] = follower(1, [(HOUR - 4000, unreachable()), (HOUR - 3000, Event::Started)]);
+    restarted_meanwhile[0].witness.to_ms = HOUR - 4000;
+    assert_eq!(cause(&restarted_meanwhile), Some(Cause::Contact(three)));
     assert_eq!(cause(&with_leader(vec![(HOUR, stops(StandDown::DiskHangs, 9000))])), Some(Cause::Disks(vec![three])));
 
     let returns = [(HOUR, unreachable()), (HOUR + 50_000, Event::Started), (HOUR + 50_200, serves(2, 2))];
