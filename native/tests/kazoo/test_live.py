@@ -348,6 +348,14 @@ class CanStop(LiveTest):
         for listed, target in (([first], ""), ([last], ""), (servers, last.address), (servers, first.id)):
             self.assertRegex(self.answer(listed, target, "--timeout=500")[1], "yes: it is already down or without")
 
+    def test_a_probe_that_is_refused_is_no_waiting_write(self):
+        servers = list(self.begin(maxClientCnxns=1).servers.values())
+        for server in servers:
+            self.ensemble.client(server)
+        # Until then, the commits of these sessions show that writes succeed.
+        time.sleep(3)
+        self.assertEqual(self.answer(servers, servers[0].id, "--probe", "--timeout=1000")[0], 0)
+
     def test_each_setting_about_who_may_connect_lets_a_healthy_server_stop(self):
         closed = {"4lw.commands.whitelist": "srvr"}
         logins = {"enforce.auth.enabled": "true", "enforce.auth.schemes": "digest"}

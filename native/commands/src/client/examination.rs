@@ -73,15 +73,14 @@ impl Examination {
 
         let leaders = serving.iter().filter(|(_, server)| server.status.role.leads());
         let leader = leaders.map(|(id, server)| (server.status.zxid, *id)).max();
-        let has_probes = !probes.is_empty();
         let is_answered = write_once(probes, limit).await;
 
         let (goal, mut has_any_written) = (leader.map(|(zxid, _)| zxid), false);
         for (id, (mut examined, has_written)) in each(serving, |server| server.second_look(goal, limit)).await {
             examined.leads = leader.is_some_and(|(_, leader)| leader == id);
             if examined.leads {
-                evidence.has_committed = has_written || is_answered;
-                let is_stalled = has_probes && !evidence.has_committed;
+                evidence.has_committed = has_written || is_answered == Some(true);
+                let is_stalled = is_answered == Some(false) && !evidence.has_committed;
                 examined.concerns.extend(is_stalled.then_some(Concern::WritesWait(millis(limit))));
             }
             has_any_written |= has_written;
@@ -173,19 +172,24 @@ fn lacks_files(has_files: [bool; 2], has_logged: bool) -> bool {
 }
 
 /// A check of the root's version goes to every disk like any write, whether it succeeds or not, and changes nothing.
-/// Returns whether it was answered in time.
-async fn write_once(places: Vec<Options>, limit: Duration) -> bool {
+/// Returns whether it was answered in time, or `None` if no server has kept the connection, as at `maxClientCnxns`.
+async fn write_once(places: Vec<Options>, limit: Duration) -> Option<bool> {
+    let mut is_answered = None;
     for options in places.into_iter().take(2) {
         let (client, _events) = start(options);
         let check = Request::Check { path: path::ROOT.into(), version: -1 };
         let answer = timeout(limit, client.request(Request::Multi { ops: vec![check] })).await;
+        let was_refused = !client.status().connect_errors.is_empty();
 
         client.close(limit.min(RETRY * 5)).await;
         if answer.is_ok() {
-            return true;
+            return Some(true);
+        }
+        if !was_refused {
+            is_answered = Some(false);
         }
     }
-    false
+    is_answered
 }
 
 impl Serving {
