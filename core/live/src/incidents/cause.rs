@@ -39,6 +39,7 @@ pub(super) fn find(incident: &Incident, entries: &[Entry], witnesses: &[Witness]
         _ => None,
     });
 
+    let has_stopped = |reason| since(TOGETHER_MS).iter().any(|entry| has_stopped_for(entry, reason));
     let gone = gone(incident, since(CAUSE_MS), witnesses);
     let disks: BTreeSet<ServerId> =
         since(0).iter().filter(|entry| is_about_disk(entry)).map(|one| one.server).collect();
@@ -46,11 +47,12 @@ pub(super) fn find(incident: &Incident, entries: &[Entry], witnesses: &[Witness]
         Some(Cause::Gone(gone.into_iter().collect()))
     } else if !disks.is_empty() {
         Some(Cause::Disks(disks.into_iter().collect()))
-    } else if since(TOGETHER_MS).iter().any(|entry| has_stopped_for(entry, StandDown::Reconfigured)) {
+    } else if has_stopped(StandDown::Reconfigured) {
         Some(Cause::Reconfiguration)
+    } else if incident.is_outage() && !has_stopped(StandDown::CounterUsedUp) {
+        leader.map(Cause::Contact)
     } else {
-        let is_planned = since(TOGETHER_MS).iter().any(|entry| has_stopped_for(entry, StandDown::CounterUsedUp));
-        leader.filter(|_| incident.is_outage() && !is_planned).map(Cause::Contact)
+        None
     }
 }
 

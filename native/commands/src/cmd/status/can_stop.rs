@@ -222,13 +222,13 @@ impl Inquiry {
         let mut serving: Vec<_> =
             found.values().filter_map(|(address, status)| Some((address, status.as_ref().ok()?))).collect();
         serving.sort_by_key(|(_, status)| !status.role.leads());
-        let probes = serving.iter().filter(|_| self.probes).map(|(address, _)| Options::to(address, self.tls.clone()));
+        let probes = serving.iter().map(|(address, _)| Options::to(address, self.tls.clone()));
 
         Examination {
             members: Some(members),
             servers: found.iter().map(|(id, server)| (*id, contact(server))).collect(),
             limit: self.limit,
-            probes: probes.collect(),
+            probes: if self.probes { probes.collect() } else { Vec::new() },
         }
     }
 }

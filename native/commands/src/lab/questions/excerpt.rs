@@ -88,14 +88,18 @@ impl Reading {
             self.mark_holders(page).await?;
         }
         self.add(listing);
-        twigs.into_iter().for_each(|listing| self.add(listing));
+        for twig in twigs {
+            self.add(twig);
+        }
         Ok(())
     }
 
     async fn add_with_ancestors(&mut self, paths: Vec<String>) -> Known<()> {
         let all: BTreeSet<&str> = paths.iter().flat_map(|path| path::with_ancestors(path)).collect();
         let missing = all.into_iter().filter(|path| !self.znodes.contains_key(*path)).map(String::from).collect();
-        self.read_all(missing, 0).await?.into_iter().for_each(|listing| self.add(listing));
+        for listing in self.read_all(missing, 0).await? {
+            self.add(listing);
+        }
         Ok(())
     }
 
@@ -110,8 +114,12 @@ impl Reading {
     /// Curator's semaphores are left out. Who holds one depends on all of its leases and on its inner lock.
     async fn mark_holders(&mut self, page: &Listing) -> Known<()> {
         let found = locks_in(page);
+        if found.is_empty() {
+            return Ok(());
+        }
+
         let semaphore = page.znode.as_ref().and_then(|znode| znode.path.strip_suffix("/locks"));
-        let is_inner_lock = match semaphore.filter(|_| !found.is_empty()) {
+        let is_inner_lock = match semaphore {
             Some(path) => has_leases(&locks_in(&self.reader.listing(&format!("{path}/leases"), 0, 1, 0).await?)),
             None => false,
         };

@@ -82,7 +82,11 @@ impl Latest {
                 |concern: &&mut Concern| matches!(concern, Concern::DiskWaits(_) | Concern::NoRecentWrite);
             match server.concerns.iter_mut().find(is_about_disk) {
                 Some(Concern::DiskWaits(ms)) => _ = self.slow.insert(*id, (Instant::now(), *ms)),
-                Some(idle) => self.slow.get(id).into_iter().for_each(|(_, ms)| *idle = Concern::DiskWaits(*ms)),
+                Some(idle) => {
+                    if let Some((_, ms)) = self.slow.get(id) {
+                        *idle = Concern::DiskWaits(*ms);
+                    }
+                }
                 None => _ = self.slow.remove(id),
             }
         }
