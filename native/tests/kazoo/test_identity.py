@@ -1,6 +1,7 @@
 """Servers know where their data comes from: restores, copies, new disks, and member lists that an operator writes."""
 
 import shutil
+import signal
 import socket
 import time
 
@@ -182,3 +183,18 @@ class Identity(EnsembleTest):
 
         for server in (ensemble[1], ensemble[2]):
             server.wait_for_log("server 2 can't vote because of lost or missing data. Start server 3.")
+
+    def test_empty_servers_wait_for_a_slow_server_that_has_the_data(self):
+        ensemble = self.begin()
+        self.stop_all()
+        ensemble[1].start()
+        wait_for("server 1 has started again", lambda: len(ensemble[1].logged("election port: listening")) == 2)
+        ensemble[1].pause()
+        for server in (ensemble[2], ensemble[3]):
+            shutil.rmtree(server.data())
+            server.start()
+
+        time.sleep(1.5)
+        ensemble[1].process.send_signal(signal.SIGCONT)
+        ensemble[1].wait_for_log("can't vote because of lost or missing data")
+        self.assertEqual([server.mode() for server in ensemble.running()], [""] * 3)

@@ -5,7 +5,7 @@ use crate::config_file::{ServerLine, ZooCfg};
 use crate::context::{OwnerRequest, ServerContext};
 use crate::monitoring::prometheus_http;
 use crate::net::listen::{Listener, listen_soon};
-use crate::peers::election::Election;
+use crate::peers::election::{Election, await_voters};
 use crate::peers::peer_security::PeerSecurity;
 use crate::peers::quorum::Quorum;
 use crate::ports::client_port::listener::ClientListener;
@@ -17,12 +17,14 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use tokio::runtime::Handle;
 use tracing::{error, info, warn};
-use zebu_protocol::id::ServerId;
+use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::input::Input;
+use zebu_protocol::server::Recovered;
 
 /// Opens the quorum port and the election port; `None` on a standalone server.
 pub async fn open_peer_ports(
     context: &ServerContext,
+    recovered: &Recovered,
     owner_runtime: &Handle,
 ) -> Result<Option<(Quorum<OwnerRequest>, Election)>, ServeError> {
     let cfg = &context.cfg;
@@ -38,6 +40,14 @@ pub async fn open_peer_ports(
         Input::Notification { from, notification } => owner.push_notification(from, notification),
         input => owner.push(input),
     });
+
+    let has_data = recovered.snapshot > Zxid::ZERO || !recovered.entries.is_empty();
+    let deliver = if has_data || !cfg.ensemble.is_voter(cfg.id) {
+        deliver
+    } else {
+        let others = cfg.ensemble.voters().filter(|voter| *voter != cfg.id).collect();
+        await_voters(others, cfg.timeouts.connect_timeout, deliver)
+    };
     Ok(Some((quorum, Election::start(cfg, own, security, deliver).await?)))
 }
 

@@ -99,7 +99,7 @@ impl Prepared {
         context.tree.audit = ephemerals.as_ref().map(|writer| writer.audit.clone());
         let context = Arc::new(context);
 
-        let (quorum, election) = peers.block_on(open_peer_ports(&context, runtime.handle()))?.unzip();
+        let (quorum, election) = peers.block_on(open_peer_ports(&context, &recovered, runtime.handle()))?.unzip();
         election.iter().for_each(|election| _ = context.link_check.get_or_init(|| election.link_check()));
         let mut listeners =
             chosen.map_or_else(|| clients.block_on(open_client_ports(&context.cfg, &context.tls)), Ok)?;

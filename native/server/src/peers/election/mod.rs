@@ -6,9 +6,12 @@
 //! growing pauses. A new connection starts with the core's current notification, never with an old one: the peer may have
 //! lost its disk, and old votes may come from a time without data.
 
+mod first_start;
 mod peer;
 mod place;
 mod reach;
+
+pub use first_start::await_voters;
 
 use super::channel::Channel;
 use super::link_check::{self, Link};
