@@ -284,6 +284,18 @@ class Telling:
         self._start([1], self.first)
         time.sleep(3)
 
+        if self.story.files == "dynamic" and not self.final.is_quorum(others):
+            self._undo_removal()
+
+    def _undo_removal(self) -> None:
+        """The old file has done what a rescue does: it removed the other voter. Apache's server then no longer starts.
+
+        Whether server 1 hears of the newer list first is a race, also among Apache's servers. Its log names the way back.
+        """
+        if self.story.programs != "zebu":
+            self._kill(self.final.ids)
+            self._start(self.final.ids, self.final)
+
     def _cause_event(self) -> None:
         match self.story.event:
             case "leader-killed":
