@@ -172,7 +172,8 @@ impl Evidence {
         if let Some(verdict) = self.lacks_server_for_clients(server) {
             return verdict;
         }
-        if !voters.contains(&server) {
+        // Only a server that serves tells of an open reconfiguration, in which this one may have a vote.
+        if !voters.contains(&server) && self.servers.values().any(Examined::serves) {
             return StopVerdict::Observer;
         }
 

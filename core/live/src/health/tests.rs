@@ -211,3 +211,12 @@ fn beside_apache_a_voter_without_room_does_not_count() {
         assert_eq!(answers(&changed(short.clone(), &[apache], |server| server.refused = None)), "ynn");
     }
 }
+
+#[test]
+fn without_a_serving_server_nobody_is_known_to_have_no_vote() {
+    let with_observer = zebu(members(3, "server.4=zk4:2888:3888:observer"));
+    assert_eq!(with_observer.can_stop(ServerId(4)), StopVerdict::Observer);
+
+    let silent = changed(with_observer, &[1, 2, 3, 4], |server| *server = Concern::NoAnswer.into());
+    assert_eq!(silent.can_stop(ServerId(4)).answer(), Answer::Unknown);
+}

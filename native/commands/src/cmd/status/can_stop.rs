@@ -183,7 +183,7 @@ impl Inquiry {
         // A Zebu server that takes no session still tells its voters, but not their addresses.
         if let (None, Some((address, _))) = (&newest, found.values().next()) {
             let checkup = identity::ask_checkup(address, self.tls.clone(), self.limit).await;
-            return Ok((found, checkup.and_then(|checkup| checkup.voters.last()?.ensemble())));
+            return Ok((found, checkup.and_then(|checkup| checkup.voters.first()?.ensemble())));
         }
         Ok((found, newest))
     }
