@@ -3,7 +3,7 @@
 
 use super::{CAUSE_MS, Entry, Event, Incident, Kind, TOGETHER_MS, Witness, Writes};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use zebu_protocol::id::ServerId;
 use zebu_protocol::protocol_event::StandDown;
 
@@ -40,11 +40,11 @@ pub(super) fn find(incident: &Incident, entries: &[Entry], witnesses: &[Witness]
     });
 
     let has_stopped = |reason| since(TOGETHER_MS).iter().any(|entry| has_stopped_for(entry, reason));
-    let gone = gone(incident, since(CAUSE_MS), witnesses);
+    let gone = to_blame(&gone(incident, since(CAUSE_MS), witnesses), incident, leader, witnesses);
     let disks: BTreeSet<ServerId> =
         since(0).iter().filter(|entry| is_about_disk(entry)).map(|one| one.server).collect();
     if !gone.is_empty() {
-        Some(Cause::Gone(gone.into_iter().collect()))
+        Some(Cause::Gone(gone))
     } else if !disks.is_empty() {
         Some(Cause::Disks(disks.into_iter().collect()))
     } else if has_stopped(StandDown::Reconfigured) {
@@ -56,24 +56,47 @@ pub(super) fn find(incident: &Incident, entries: &[Entry], witnesses: &[Witness]
     }
 }
 
+/// The servers that were gone, and since when.
+///
 /// An operator may restart a healthy server during an outage, so what counts is when a server was last there.
-fn gone(incident: &Incident, entries: &[Entry], witnesses: &[Witness]) -> BTreeSet<ServerId> {
+fn gone(incident: &Incident, entries: &[Entry], witnesses: &[Witness]) -> BTreeMap<ServerId, i64> {
     let limit_ms = incident.from_ms.saturating_add(STILL_THERE_MS).min(incident.until_ms());
     let has_run_on = |server: &ServerId| {
         let mut journals = witnesses.iter().filter(|one| one.server == *server && !one.is_sampled);
         journals.any(|one| one.from_ms <= incident.from_ms && one.to_ms > limit_ms)
     };
 
-    let mut gone = BTreeSet::new();
+    let mut gone = BTreeMap::new();
     for Entry { at_ms, since_ms, server, event, .. } in entries {
-        match event {
-            Event::Unreachable { .. } if since_ms.unwrap_or(*at_ms) <= limit_ms => gone.insert(*server),
-            Event::Started if *at_ms <= incident.until_ms() && !has_run_on(server) => gone.insert(*server),
-            Event::Serving { .. } if *at_ms < incident.from_ms => gone.remove(server),
-            _ => continue,
+        let is_gone = match event {
+            Event::Unreachable { .. } => since_ms.unwrap_or(*at_ms) <= limit_ms,
+            Event::Started => *at_ms <= incident.until_ms() && !has_run_on(server),
+            _ => false,
         };
+
+        if is_gone {
+            gone.entry(*server).or_insert(*at_ms);
+        } else if matches!(event, Event::Serving { .. }) && *at_ms < incident.from_ms {
+            gone.remove(server);
+        }
     }
     gone
+}
+
+/// Writes went on after a follower had gone earlier, and perhaps only the lab had lost it. Such followers are the cause
+/// only if nobody else is, and they are many: samples show late that their leader has given up.
+fn to_blame(
+    gone: &BTreeMap<ServerId, i64>,
+    incident: &Incident,
+    leader: Option<ServerId>,
+    witnesses: &[Witness],
+) -> Vec<ServerId> {
+    let began_ms = incident.from_ms.saturating_sub(TOGETHER_MS);
+    let is_last = |server: &ServerId| Some(*server) == leader || gone[server] >= began_ms;
+    let last: Vec<ServerId> = gone.keys().copied().filter(is_last).collect();
+
+    let known: BTreeSet<ServerId> = witnesses.iter().map(|one| one.server).collect();
+    if last.is_empty() && gone.len() * 2 >= known.len() { gone.keys().copied().collect() } else { last }
 }
 
 fn is_about_disk(entry: &Entry) -> bool {

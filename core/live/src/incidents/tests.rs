@@ -241,6 +241,12 @@ fn only_what_was_seen_of_a_server_itself_makes_it_the_cause() {
     missed_late[2].entries[1].since_ms = Some(HOUR - 9100);
     assert_eq!(cause(&missed_late), Some(Cause::Gone(vec![three])));
 
+    let mut stopped_earlier = with_leader(Vec::new());
+    stopped_earlier[0] = follower(1, [(HOUR - 13_000, unreachable())]);
+    assert_eq!(cause(&stopped_earlier), Some(Cause::Contact(three)));
+    stopped_earlier[2] = follower(3, [(HOUR - 9000, unreachable())]);
+    assert_eq!(cause(&stopped_earlier), Some(Cause::Gone(vec![three])));
+
     let mut restarted_meanwhile = with_leader(Vec::new());
     restarted_meanwhile[0] = follower(1, [(HOUR - 4000, unreachable()), (HOUR - 3000, Event::Started)]);
     restarted_meanwhile[0].witness.to_ms = HOUR - 4000;
