@@ -8,7 +8,7 @@ import time
 import raw
 from command_line import zebu
 from ensemble import EnsembleTest, synced, wait_for
-from machines import FOREIGN, RECONFIG, Machines, reconfigure, voters
+from machines import FOREIGN, OBSERVER, RECONFIG, Machines, reconfigure, voters
 
 THREE, FOUR = voters((1, 2, 3)), voters((1, 2, 3, 4))
 
@@ -198,3 +198,18 @@ class Identity(EnsembleTest):
         ensemble[1].process.send_signal(signal.SIGCONT)
         ensemble[1].wait_for_log("can't vote because of lost or missing data")
         self.assertEqual([server.mode() for server in ensemble.running()], [""] * 3)
+
+    def test_empty_voters_ask_an_observer_that_has_the_data(self):
+        ensemble = self.begin(THREE | {4: OBSERVER})
+        self.assertEqual(self.names(ensemble[4]), {"first"})
+        emptied = [ensemble[server_id] for server_id in THREE]
+        for server in emptied:
+            server.stop()
+            shutil.rmtree(server.data())
+
+        # By now the observer repeats its question only rarely.
+        time.sleep(4)
+        for server in emptied:
+            server.start()
+        ensemble[3].wait_for_log("no leader for")
+        self.assertEqual([server.mode() for server in emptied], [""] * 3)

@@ -5,7 +5,7 @@ use crate::config_file::{ServerLine, ZooCfg};
 use crate::context::{OwnerRequest, ServerContext};
 use crate::monitoring::prometheus_http;
 use crate::net::listen::{Listener, listen_soon};
-use crate::peers::election::{Election, await_voters};
+use crate::peers::election::{Election, await_members};
 use crate::peers::peer_security::PeerSecurity;
 use crate::peers::quorum::Quorum;
 use crate::ports::client_port::listener::ClientListener;
@@ -42,13 +42,18 @@ pub async fn open_peer_ports(
     });
 
     let has_data = recovered.snapshot > Zxid::ZERO || !recovered.entries.is_empty();
-    let deliver = if has_data || !cfg.ensemble.is_voter(cfg.id) {
-        deliver
-    } else {
-        let others = cfg.ensemble.voters().filter(|voter| *voter != cfg.id).collect();
-        await_voters(others, cfg.timeouts.connect_timeout, deliver)
-    };
-    Ok(Some((quorum, Election::start(cfg, own, security, deliver).await?)))
+    if has_data || !cfg.ensemble.is_voter(cfg.id) {
+        return Ok(Some((quorum, Election::start(cfg, own, security, deliver).await?)));
+    }
+
+    let others = cfg.servers.keys().copied().filter(|server| *server != cfg.id).collect();
+    let deliver = await_members(others, cfg.timeouts.connect_timeout, deliver);
+    let election = Election::start(cfg, own, security, deliver).await?;
+    // An observer may have the last copy of the data, and the core only calls voters.
+    for observer in cfg.servers.keys().filter(|server| !cfg.ensemble.is_voter(**server)) {
+        election.call(*observer);
+    }
+    Ok(Some((quorum, election)))
 }
 
 /// The listeners for clients and for metrics.

@@ -1,7 +1,7 @@
-//! Keeps a server without data from founding a new ensemble before the other voters have had time to answer.
+//! Keeps a server without data from founding a new ensemble before the other members have had time to answer.
 //!
 //! A quorum of empty servers takes silence for a first start, and its final wait is only 200 ms. A name lookup or the
-//! first TLS handshake of a Java server can take longer. So the core gets no votes until every other voter has sent one
+//! first TLS handshake of a Java server can take longer. So the core gets no votes until every other member has sent one
 //! or is known to be stopped, a vote shows data, or the time for a connection is over.
 
 use super::peer::Deliver;
@@ -16,8 +16,8 @@ use zebu_protocol::input::Input;
 use zebu_protocol::wire::notification::Notification;
 
 /// Returns what to call instead of `deliver`. Must be called inside the runtime.
-pub fn await_voters(voters: BTreeSet<ServerId>, limit: Duration, deliver: Arc<Deliver>) -> Arc<Deliver> {
-    let start = Arc::new(Mutex::new(FirstStart { awaited: voters, held: Vec::new(), deliver }));
+pub fn await_members(members: BTreeSet<ServerId>, limit: Duration, deliver: Arc<Deliver>) -> Arc<Deliver> {
+    let start = Arc::new(Mutex::new(FirstStart { awaited: members, held: Vec::new(), deliver }));
 
     let timed = start.clone();
     task::spawn(async move {
@@ -29,7 +29,7 @@ pub fn await_voters(voters: BTreeSet<ServerId>, limit: Duration, deliver: Arc<De
 }
 
 struct FirstStart {
-    /// The voters that may still turn out to have data. Once it is empty, every input passes.
+    /// The members that may still turn out to have data. Once it is empty, every input passes.
     awaited: BTreeSet<ServerId>,
     /// Of each server the newest vote and the newest inquiry, in the order of their arrival.
     held: Vec<(ServerId, Notification)>,
@@ -105,7 +105,7 @@ mod tests {
                 hears.lock().push(from.0);
             }
         });
-        (await_voters([ServerId(2), ServerId(3)].into(), LIMIT, core), heard)
+        (await_members([ServerId(2), ServerId(3)].into(), LIMIT, core), heard)
     }
 
     fn vote_of(server: i64, zxid: Zxid) -> Input {

@@ -11,7 +11,7 @@ mod peer;
 mod place;
 mod reach;
 
-pub use first_start::await_voters;
+pub use first_start::await_members;
 
 use super::channel::Channel;
 use super::link_check::{self, Link};
@@ -76,7 +76,7 @@ impl Peers {
             if *id == self.rules.me {
                 *self.rules.initial.lock() = initial_message(*id, line);
             } else {
-                // An observer is never called, but its certificate is checked against its name.
+                // An observer is hardly ever called, but its certificate is checked against its name.
                 HOST_NAMES.prepare(&line.host);
                 self.put(*id, Place { host: line.host.clone(), port: line.election_port });
             }
@@ -163,6 +163,13 @@ impl Election {
         }
         if let Some(peer) = self.peers.get(to) {
             peer.notify(&note);
+        }
+    }
+
+    /// Connects to a peer without a notification for it.
+    pub fn call(&self, id: ServerId) {
+        if let Some(peer) = self.peers.get(id) {
+            peer.call_now();
         }
     }
 

@@ -283,6 +283,12 @@ impl Peer {
         self.reconnect();
     }
 
+    /// Opens a connection, unless there is one.
+    pub fn call_now(&self) {
+        self.slot.lock().call = true;
+        self.wake.notify_one();
+    }
+
     /// Replaces its connection.
     pub fn reconnect(&self) {
         let mut slot = self.slot.lock();
