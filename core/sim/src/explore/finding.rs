@@ -99,8 +99,19 @@ impl Report {
             .lines_by_role()
             .iter()
             .filter(|line| matches!(line.situation(), Situation::Single(_) | Situation::Given(_)));
-        let values = singles.map(|line| (line, line.outcomes().figure(measure).worst));
-        values.filter(|(_, value)| (1..Figure::ENDLESS).contains(value)).rev().max_by_key(|(_, value)| *value)
+
+        let mut values = Vec::new();
+        for line in singles {
+            values.push((line, line.outcomes().figure(measure).worst));
+            // Clients that are cut off wait without end. That must not hide how long the others wait.
+            if measure == Measure::WriteWait {
+                let sites = 0..self.deployment.sites.len();
+                values.extend(sites.map(|site| (line, line.outcomes().figure_in(measure, site).worst)));
+            }
+        }
+
+        values.retain(|(_, value)| (1..Figure::ENDLESS).contains(value));
+        values.into_iter().rev().max_by_key(|(_, value)| *value)
     }
 }
 
@@ -127,7 +138,7 @@ impl fmt::Display for Finding<'_> {
             Self::Worst { measure, line, value } => {
                 match measure {
                     Measure::Outage => write!(f, "Writes pause for {:.1} s", seconds(value)),
-                    Measure::WriteWait => write!(f, "A client waits for {:.1} s", seconds(value)),
+                    Measure::WriteWait => write!(f, "A client that reaches a quorum waits for {:.1} s", seconds(value)),
                     Measure::LocksLost => write!(f, "Curator clients that get LOST: {value}"),
                     _ => write!(f, "Sessions lost: {value}"),
                 }?;

@@ -51,6 +51,12 @@ fn two_sites_depend_on_the_larger_one_and_whole_runs_confirm_each_row() {
     assert_eq!(sentences(&report)[..2], ["Survives any one server.", "Does not survive the loss of site A."]);
     assert!(report.findings().contains(&Finding::TwoLeaders { us: 12_000_000 }));
 
+    // The cut leaves site B without writes, but the wait in site A ends.
+    let wait_in_a = line(&report, "site B is cut off").figure_in(Measure::WriteWait, 0).worst;
+    assert!(report.findings().iter().any(
+        |finding| matches!(finding, Finding::Worst { measure: Measure::WriteWait, value, .. } if *value >= wait_in_a)
+    ));
+
     let figures = |run: TrialOutcome| {
         let clients = Vec::from_iter(run.sites().iter().map(|site| (site.disconnected, site.locks_lost)));
         (run.stop, run.outage_us, run.sessions_lost, run.elections, clients)
