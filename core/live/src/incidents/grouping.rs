@@ -24,6 +24,8 @@ pub(super) fn incidents(entries: &[Entry]) -> Vec<Incident> {
 #[derive(Default)]
 struct Sweep<'a> {
     epoch: Option<Epoch>,
+    /// The leader of that epoch.
+    leader: Option<ServerId>,
     version: Option<Zxid>,
     serving: BTreeSet<ServerId>,
     /// The epoch in which each server leads by its own word, and whether that is from its journal.
@@ -103,7 +105,10 @@ impl<'a> Sweep<'a> {
             if leader == entry.server {
                 self.bound_outage(entry, &Kind::Election { leader, epoch });
             }
-            self.epoch = self.epoch.max(Some(epoch));
+            if Some(epoch) >= self.epoch {
+                self.epoch = Some(epoch);
+                self.leader = Some(leader);
+            }
         }
 
         self.set_leading(entry, leader.filter(|(leader, _)| *leader == entry.server).map(|(_, epoch)| epoch));
@@ -134,12 +139,22 @@ impl<'a> Sweep<'a> {
     /// The end of the epoch, by the stops that ended it. A follower may have dropped out long before.
     fn outage(&self, kind: Kind) -> Option<Incident> {
         let last = self.stops.values().map(|stop| stop.at_ms).max()?;
-        let together = self.stops.values().filter(|stop| last.saturating_sub(stop.at_ms) <= TOGETHER_MS);
+        let is_late = |stop: &&Entry| last.saturating_sub(stop.at_ms) <= TOGETHER_MS;
+
+        // No write succeeds once the leader has given up, however late paused followers notice that.
+        if let Some(own) = self.leader.and_then(|leader| self.stops.get(&leader))
+            && matches!(own.event, Event::StoppedServing { .. })
+            && !is_late(own)
+        {
+            return Some(Incident { writes: Writes::FailedAtMost, ..Incident::beginning_with(kind, own) });
+        }
+
+        let together = self.stops.values().copied().filter(is_late);
         let first = together.clone().min_by_key(|stop| (stop.is_sampled, stop.began_ms()))?;
 
         // The leader may have committed as long as any follower heard it.
         let stops = together.filter(|stop| stop.is_sampled == first.is_sampled);
-        let is_leaders = |stop: &&&Entry| matches!(stop.event, Event::StoppedServing { leader: Some(leader), .. } if leader == stop.server);
+        let is_leaders = |stop: &&Entry| matches!(stop.event, Event::StoppedServing { leader: Some(leader), .. } if leader == stop.server);
         let own = stops.clone().filter(is_leaders).map(|stop| stop.began_ms()).min();
         let heard = stops.filter(|stop| !is_leaders(stop)).map(|stop| stop.began_ms()).max();
 

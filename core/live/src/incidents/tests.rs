@@ -228,6 +228,16 @@ fn a_dead_leader_is_part_of_its_election_even_if_a_paused_follower_learns_of_it_
 }
 
 #[test]
+fn an_outage_begins_with_the_leader_that_gives_up_even_if_its_followers_are_paused() {
+    let wakes = || [(HOUR + 13_000, stops(StandDown::LeaderGone, 0)), (HOUR + 13_050, serves(3, 2))];
+    let leader = [(HOUR, stops(StandDown::LostQuorum, 10_000)), (HOUR + 13_050, serves(3, 2))];
+    let journals = [follower(1, wakes()), follower(2, wakes()), follower(3, leader)];
+
+    let [election, _first] = &Chronicle::of(journals.iter()).incidents[..] else { panic!("{:?}", outline(&journals)) };
+    assert_eq!((election.least_ms, &election.cause), (Some(23_050), &Some(Cause::Contact(ServerId(3)))));
+}
+
+#[test]
 fn only_what_was_seen_of_a_server_itself_makes_it_the_cause() {
     let cause = |journals: &[Journal]| Chronicle::of(journals.iter()).incidents.into_iter().find_map(|one| one.cause);
     let (one, two, three) = (ServerId(1), ServerId(2), ServerId(3));
