@@ -4,10 +4,11 @@ use super::Questions;
 use crate::client::Options;
 use crate::client::examination::Examination;
 use crate::lab::servers::{Remote, Seen};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Mutex;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 use zebu_live::health::{Concern, Evidence, Health, WriteState};
 use zebu_protocol::id::ServerId;
 
@@ -46,15 +47,7 @@ impl Questions {
         }
 
         let remotes = self.servers.remotes();
-        let places = if probes { self.places_to_probe() } else { Vec::new() };
-        let contact = |remote: &Remote| match remote.seen() {
-            // The sampler has waited for it already.
-            Seen::Silent => Err(Concern::NoAnswer),
-            _ => Ok(remote.contact()),
-        };
-        let servers = remotes.iter().map(|remote| (remote.id, contact(remote))).collect();
-        let examination = Examination { members: self.servers.members(), servers, limit: LIMIT, probes: places };
-        let mut evidence = examination.run().await;
+        let mut evidence = self.examine(&remotes, probes).await;
 
         latest.remember_slow_disks(&mut evidence);
         latest.count_probe(&mut evidence, probes);
@@ -66,11 +59,41 @@ impl Questions {
         health
     }
 
+    /// A server that falls silent meanwhile would make each question to it wait, and the other answers would be old by
+    /// then. So the examination begins again without it.
+    async fn examine(&self, remotes: &[Arc<Remote>], probes: bool) -> Evidence {
+        let mut silent = BTreeSet::new();
+        loop {
+            silent.extend(silent_among(remotes));
+            let contact = |remote: &Remote| {
+                if silent.contains(&remote.id) { Err(Concern::NoAnswer) } else { Ok(remote.contact()) }
+            };
+            let servers = remotes.iter().map(|remote| (remote.id, contact(remote))).collect();
+            let places = if probes { self.places_to_probe() } else { Vec::new() };
+            let examination = Examination { members: self.servers.members(), servers, limit: LIMIT, probes: places };
+
+            let another_falls_silent = async {
+                while silent_among(remotes).is_subset(&silent) {
+                    sleep(REUSE).await;
+                }
+            };
+            tokio::select! {
+                evidence = examination.run() => return evidence,
+                () = another_falls_silent => {}
+            }
+        }
+    }
+
     fn places_to_probe(&self) -> Vec<Options> {
         let mut remotes = self.readable(None);
         remotes.sort_by_key(|remote| !remote.leads());
         remotes.iter().filter_map(|remote| remote.session_options()).collect()
     }
+}
+
+/// Those for which the sampler has already waited in vain.
+fn silent_among(remotes: &[Arc<Remote>]) -> BTreeSet<ServerId> {
+    remotes.iter().filter(|remote| remote.seen() == Seen::Silent).map(|remote| remote.id).collect()
 }
 
 impl Latest {
