@@ -290,7 +290,8 @@ class Telling:
     def _undo_removal(self) -> None:
         """The old file has done what a rescue does: it removed the other voter. Apache's server then no longer starts.
 
-        Whether server 1 hears of the newer list first is a race, also among Apache's servers. Its log names the way back.
+        Whether server 1 hears of the newer list first is a race, also among Apache's servers. Its log names the
+        way back.
         """
         if self.story.programs != "zebu":
             self._kill(self.final.ids)
