@@ -1,6 +1,6 @@
 //! Puts the lines of several reports side by side.
 
-use super::apache::Apache;
+use super::apache::{Apache, ApacheRun};
 use super::line::Line;
 use super::report::Report;
 use alloc::string::{String, ToString};
@@ -17,6 +17,8 @@ pub struct SharedLine<'a> {
     pub first: &'a Line,
     /// What was measured with Apache's servers. A difference for one report counts for all; "same" needs all.
     pub apache: Apache,
+    /// The runs with Apache's servers that differ.
+    pub apache_runs: &'static [ApacheRun],
     harm: [u64; 7],
 }
 
@@ -28,7 +30,8 @@ pub fn side_by_side<'a>(reports: &[&'a Report]) -> Vec<SharedLine<'a>> {
             let (apache, harm) = (line.apache(&report.deployment), line.outcomes().harm());
             let position = *positions.entry(line.to_string()).or_insert(all.len());
             if position == all.len() {
-                all.push(SharedLine { sides: alloc::vec![None; reports.len()], first: line, apache, harm });
+                let sides = alloc::vec![None; reports.len()];
+                all.push(SharedLine { sides, first: line, apache, apache_runs: &[], harm });
             }
 
             let shared = &mut all[position];
@@ -36,6 +39,7 @@ pub fn side_by_side<'a>(reports: &[&'a Report]) -> Vec<SharedLine<'a>> {
             shared.harm = shared.harm.max(harm);
             if matches!(apache, Apache::Differs(_)) || shared.apache == Apache::Same {
                 shared.apache = apache;
+                shared.apache_runs = line.apache_runs(&report.deployment);
             }
         }
     }

@@ -1,7 +1,7 @@
 //! The findings and the table of finished reports.
 
 use yew::prelude::*;
-use zebu_core::explore::{Apache, Difference, Finding, Line, Report, SharedLine, side_by_side};
+use zebu_core::explore::{Apache, ApacheRun, Finding, Line, Report, SharedLine, side_by_side};
 use zebu_lab_model::explore::report::cells::{self, Cell, MEASURES};
 use zebu_lab_model::explore::report::folding::{Folded, fold};
 use zebu_lab_model::explore::report::wording;
@@ -48,11 +48,12 @@ impl Table<'_> {
         }
     }
 
-    fn notes(&self, marks: &[Apache]) -> Html {
+    fn notes(&self, marks: &[Mark]) -> Html {
         let t = self.texts;
-        let mut notes =
-            Vec::from_iter(marks.contains(&Apache::Same).then(|| format!("= {}", t.t(Key::ReportApacheSame))));
-        notes.extend((1..).zip(differences(marks)).map(|(n, how)| format!("≠{n} {}", wording::difference(t, how))));
+        let mut notes = Vec::from_iter(
+            marks.iter().any(|mark| mark.apache == Apache::Same).then(|| format!("= {}", t.t(Key::ReportApacheSame))),
+        );
+        notes.extend((1..).zip(differences(marks)).map(|(n, runs)| format!("≠{n} {}", wording::difference(t, runs))));
         notes.extend([Key::ReportHoldsFor, Key::ReportHowToRead, Key::ReportNoteClients].map(|key| t.t(key)));
         html! { <ul class="report-notes">{ for notes.into_iter().map(|note| html! { <li>{ note }</li> }) }</ul> }
     }
@@ -100,7 +101,7 @@ impl Table<'_> {
         html! { <thead><tr class="report-names"><td/>{ names }</tr><tr><td/>{ columns }</tr></thead> }
     }
 
-    fn body(&self, Folded { rows, harmless }: &Folded<'_>, marks: &[Apache], all: usize) -> Html {
+    fn body(&self, Folded { rows, harmless }: &Folded<'_>, marks: &[Mark], all: usize) -> Html {
         let (t, width) = (self.texts, (1 + COLUMNS * self.reports.len()).to_string());
         let more = match self.expanded {
             0 if all <= MORE_LINES => t.fill(Key::ReportUnfold, &[("n", &all)]),
@@ -122,8 +123,8 @@ impl Table<'_> {
         }
     }
 
-    fn row(&self, lines: &[&SharedLine<'_>], marks: &[Apache]) -> Html {
-        let (shared, alike, apache) = (lines[0], &lines[1..], common_mark(lines));
+    fn row(&self, lines: &[&SharedLine<'_>], marks: &[Mark]) -> Html {
+        let (shared, alike, own) = (lines[0], &lines[1..], common_mark(lines));
         let first = self.reports.iter().zip(&shared.sides).find_map(|(report, line)| Some((report, (*line)?)));
         let link = first.map(|(report, line)| address(report, line, line.outcomes().worst_run()));
         let cells = self.each_side(&|side, report| match shared.sides[side] {
@@ -137,7 +138,7 @@ impl Table<'_> {
             <tr class="report-line" aria-current={current} onclick={(self.open)(name.clone())}>
                 <th scope="row">
                     <a href={link} tabindex="-1">
-                        { name }<sup data-apache={apache.name()}>{ mark(apache, marks) }</sup>
+                        { name }<sup data-apache={own.apache.name()}>{ sign(own, marks) }</sup>
                     </a>
                     if !alike.is_empty() {
                         <small>{ self.texts.fill(Key::ReportAlike, &[("list", &wording::names(self.texts, alike))]) }</small>
@@ -159,20 +160,29 @@ impl Table<'_> {
     }
 }
 
-/// A folded row has a mark only if it holds for all of its lines.
-fn common_mark(lines: &[&SharedLine<'_>]) -> Apache {
-    if lines.iter().all(|line| line.apache == lines[0].apache) { lines[0].apache } else { Apache::NotCompared }
+/// What was measured with Apache's servers for a row.
+#[derive(Clone, Copy, PartialEq)]
+struct Mark {
+    apache: Apache,
+    runs: &'static [ApacheRun],
 }
 
-fn differences(marks: &[Apache]) -> impl Iterator<Item = Difference> {
-    marks.iter().filter_map(|mark| if let Apache::Differs(how) = mark { Some(*how) } else { None })
+/// A folded row has a mark only if it holds for all of its lines.
+fn common_mark(lines: &[&SharedLine<'_>]) -> Mark {
+    let of = |line: &SharedLine<'_>| Mark { apache: line.apache, runs: line.apache_runs };
+    let is_common = lines.iter().all(|line| of(line) == of(lines[0]));
+    if is_common { of(lines[0]) } else { Mark { apache: Apache::NotCompared, runs: &[] } }
+}
+
+fn differences(marks: &[Mark]) -> impl Iterator<Item = &'static [ApacheRun]> {
+    marks.iter().map(|mark| mark.runs).filter(|runs| !runs.is_empty())
 }
 
 /// The sign that leads to a footnote about Apache.
-fn mark(own: Apache, all: &[Apache]) -> String {
-    match differences(all).position(|how| own == Apache::Differs(how)) {
+fn sign(own: Mark, all: &[Mark]) -> String {
+    match differences(all).position(|runs| runs == own.runs) {
         Some(index) => format!("≠{}", index + 1),
-        None if own == Apache::Same => "=".into(),
+        None if own.apache == Apache::Same => "=".into(),
         None => String::new(),
     }
 }

@@ -50,8 +50,8 @@ pub enum Difference {
     CutLink,
     /// Servers in read-only mode have no leader.
     ReadOnly,
-    /// These runs differ from the prediction.
-    Measured(&'static [ApacheRun]),
+    /// Real runs differ from the prediction. [`Line::apache_runs`] has them.
+    Measured,
 }
 
 /// One run on real servers.
@@ -67,20 +67,33 @@ pub struct ApacheRun {
 impl Line {
     /// What was measured with Apache's servers. "Same" needs a measurement for each of its runs.
     pub fn apache(&self, deployment: &Deployment) -> Apache {
+        match self.measured(deployment) {
+            Some([]) => Apache::Same,
+            Some(_) => Apache::Differs(Difference::Measured),
+            None => Apache::NotCompared,
+        }
+    }
+
+    /// The runs with Apache's servers that differ from this line.
+    pub fn apache_runs(&self, deployment: &Deployment) -> &'static [ApacheRun] {
+        self.measured(deployment).unwrap_or_default()
+    }
+
+    fn measured(&self, deployment: &Deployment) -> Option<&'static [ApacheRun]> {
         if !matches!(self.situation(), Situation::Single(_) | Situation::Pair(_) | Situation::Given(_)) {
-            return Apache::NotCompared;
+            return None;
         }
 
-        let (values, mut mark) = (hash_of_values(deployment), Apache::Same);
+        let (values, mut is_complete) = (hash_of_values(deployment), true);
         for run in self.plans() {
             let key = hash(values, &by_role(deployment, run.leader, run.situation.faults()));
             match measured::PAIRS.iter().find(|(known, _)| *known == key) {
                 Some((_, [])) => {}
-                Some((_, runs)) => return Apache::Differs(Difference::Measured(runs)),
-                None => mark = Apache::NotCompared,
+                Some((_, runs)) => return Some(runs),
+                None => is_complete = false,
             }
         }
-        mark
+        is_complete.then_some(&[])
     }
 }
 
@@ -132,26 +145,21 @@ impl Difference {
             Difference::DeafLeader => "deaf-leader",
             Difference::CutLink => "cut-link",
             Difference::ReadOnly => "read-only",
-            Difference::Measured(_) => "measured",
+            Difference::Measured => "measured",
         }
-    }
-
-    /// The runs that differ.
-    pub fn runs(self) -> &'static [ApacheRun] {
-        if let Difference::Measured(runs) = self { runs } else { &[] }
     }
 }
 
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let sentence = |run: &ApacheRun| {
-            format!(
-                "One run of {}: {}.",
-                run.version,
-                Vec::from_iter(run.differs.iter().copied().map(words)).join(", ")
-            )
-        };
-        f.write_str(&Vec::from_iter(self.runs().iter().map(sentence)).join(" "))
+        f.write_str("Real servers of Apache ZooKeeper gave other figures.")
+    }
+}
+
+impl fmt::Display for ApacheRun {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let figures = Vec::from_iter(self.differs.iter().copied().map(words));
+        write!(f, "One run of {}: {}.", self.version, figures.join(", "))
     }
 }
 

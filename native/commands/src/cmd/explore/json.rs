@@ -53,7 +53,7 @@ fn of_line(deployment: &Deployment, line: &Line, lab: &str) -> Value {
         "locks_lost": figure(Measure::LocksLost),
         "elections": figure(Measure::Elections),
         "apache": apache.name(),
-        "apache_difference": if let Apache::Differs(how) = apache { Some(how.to_string()) } else { None },
+        "apache_difference": matches!(apache, Apache::Differs(_)).then(|| super::text::sentences(line.apache_runs(deployment))),
         "faults": worst.faults,
         "link": link(lab, &worst),
         "runs": Value::from_iter(runs),

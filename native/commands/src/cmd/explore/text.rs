@@ -3,9 +3,7 @@
 use super::assessment::{Assessment, link};
 use super::values::time;
 use std::collections::BTreeSet;
-use zebu_core::explore::{
-    Apache, Difference, Figure, HOLDS_FOR, Line, Measure, NOT_MODELLED, Report, SharedLine, side_by_side,
-};
+use zebu_core::explore::{ApacheRun, Figure, HOLDS_FOR, Line, Measure, NOT_MODELLED, Report, SharedLine, side_by_side};
 use zebu_core::sim::deployment::{DeployedServer, Deployment, RoundTrip};
 
 const COLUMNS: usize = 7;
@@ -121,27 +119,30 @@ fn table(assessments: &[Assessment], style: &Style<'_>) -> Vec<String> {
 
     let reports = Vec::from_iter(assessments.iter().map(|assessment| &assessment.report));
     let lines = side_by_side(&reports);
-    let differences = Vec::from_iter(BTreeSet::from_iter(lines.iter().filter_map(|line| match line.apache {
-        Apache::Differs(how) => Some(how),
-        _ => None,
-    })));
+    let runs = lines.iter().map(|line| line.apache_runs);
+    let differences = Vec::from_iter(BTreeSet::from_iter(runs.filter(|runs| !runs.is_empty())));
     for line in &lines {
         out.push(row(line, &differences));
         out.extend(details(&reports, line, style));
     }
 
     out.extend((!differences.is_empty()).then(|| "\nHow Apache differs:".to_string()));
-    out.extend((1..).zip(differences).map(|(number, how)| format!("  [{number}] {how}")));
+    out.extend((1..).zip(differences).map(|(number, runs)| format!("  [{number}] {}", sentences(runs))));
     out
 }
 
-fn row(SharedLine { first, sides, apache, .. }: &SharedLine<'_>, differences: &[Difference]) -> String {
+/// What differed in runs with Apache's servers.
+pub(super) fn sentences(runs: &[ApacheRun]) -> String {
+    Vec::from_iter(runs.iter().map(ToString::to_string)).join(" ")
+}
+
+fn row(SharedLine { first, sides, apache, apache_runs, .. }: &SharedLine<'_>, differences: &[&[ApacheRun]]) -> String {
     let figures: String = sides.iter().map(|line| columns(line.map(cells).unwrap_or_default())).collect();
     let mut stops =
         Vec::from_iter(sides.iter().flatten().filter_map(|line| Some(format!(" ({})", line.outcomes().stop()?))));
     stops.dedup();
 
-    let mark = match differences.iter().position(|how| *apache == Apache::Differs(*how)) {
+    let mark = match differences.iter().position(|runs| runs == apache_runs) {
         Some(index) => format!("differs [{}]", index + 1),
         None => apache.name().replace('-', " "),
     };

@@ -80,8 +80,8 @@ fn every_line_and_finding_has_its_words_in_both_languages() {
         let mut all = Vec::from_iter(reports[0].findings().iter().map(|finding| wording::finding(&texts, finding)));
         for line in side_by_side(&reports) {
             all.push(wording::line(&texts, line.first));
-            if let zebu_core::explore::Apache::Differs(how) = line.apache {
-                all.push(wording::difference(&texts, how));
+            if !line.apache_runs.is_empty() {
+                all.push(wording::difference(&texts, line.apache_runs));
             }
         }
         assert_eq!(all.iter().find(|text| text.is_empty() || text.contains("report.") || text.contains('{')), None);

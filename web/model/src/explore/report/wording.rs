@@ -6,7 +6,7 @@ use zebu_core::explore::{
     ApacheRun, Conclusion, ExperimentError, ExploreError, Finding, Line, Mention, RestartOrder, SharedLine, Situation,
     Stop,
 };
-use zebu_core::explore::{Article, Difference, Figure, Measure, Role, Scope};
+use zebu_core::explore::{Article, Figure, Measure, Role, Scope};
 use zebu_core::sim::check::Rule;
 
 /// The most failures that a folded row names.
@@ -67,7 +67,7 @@ fn mention(texts: &Texts, mention: &Mention) -> String {
 }
 
 /// The figures in which Apache's servers differ.
-pub fn difference(texts: &Texts, how: Difference) -> String {
+pub fn difference(texts: &Texts, runs: &[ApacheRun]) -> String {
     let figure = |(measure, value)| match measure {
         Measure::ReadWait => texts.fill(Key::ReportReads, &[("time", &shown(texts, measure, value))]),
         Measure::CatchUp => texts.fill(Key::ReportCatchUp, &[("time", &shown(texts, measure, value))]),
@@ -77,7 +77,7 @@ pub fn difference(texts: &Texts, how: Difference) -> String {
         let figures = Vec::from_iter(run.differs.iter().copied().map(figure)).join(" · ");
         texts.fill(Key::ReportApacheRun, &[("version", &run.version), ("figures", &figures)])
     };
-    Vec::from_iter(how.runs().iter().map(sentence)).join(" ")
+    Vec::from_iter(runs.iter().map(sentence)).join(" ")
 }
 
 /// The names of the first of these lines, and the number of the others.
