@@ -40,7 +40,11 @@ pub(super) fn find(incident: &Incident, entries: &[Entry], witnesses: &[Witness]
     });
 
     let has_stopped = |reason| since(TOGETHER_MS).iter().any(|entry| has_stopped_for(entry, reason));
-    let gone = to_blame(&gone(incident, since(CAUSE_MS), witnesses), incident, leader, witnesses);
+    let mut gone = gone(incident, since(CAUSE_MS), witnesses);
+    gone.extend(
+        leader.filter(|leader| has_ended(*leader, incident, witnesses)).map(|leader| (leader, incident.from_ms)),
+    );
+    let gone = to_blame(&gone, incident, leader, witnesses);
     let disks: BTreeSet<ServerId> =
         since(0).iter().filter(|entry| is_about_disk(entry)).map(|one| one.server).collect();
     if !gone.is_empty() {
@@ -81,6 +85,16 @@ fn gone(incident: &Incident, entries: &[Entry], witnesses: &[Witness]) -> BTreeM
         }
     }
     gone
+}
+
+/// Whether a server's process ended with the outage, and another one has followed. An election is quicker than a restart.
+fn has_ended(server: ServerId, incident: &Incident, witnesses: &[Witness]) -> bool {
+    let journals = || witnesses.iter().filter(|one| one.server == server && !one.is_sampled);
+    let limit_ms = incident.from_ms.saturating_add(STILL_THERE_MS);
+
+    let has_run_on = journals().any(|one| one.from_ms <= incident.from_ms && one.to_ms > limit_ms);
+    let soon = incident.from_ms..=incident.until_ms().saturating_add(CAUSE_MS);
+    !has_run_on && journals().any(|one| soon.contains(&one.from_ms))
 }
 
 /// Writes went on after a follower had gone earlier, and perhaps only the lab had lost it. Such followers are the cause

@@ -251,6 +251,10 @@ fn only_what_was_seen_of_a_server_itself_makes_it_the_cause() {
     missed_late[2].entries[1].since_ms = Some(HOUR - 9100);
     assert_eq!(cause(&missed_late), Some(Cause::Gone(vec![three])));
 
+    let mut restarted_later = Vec::from(with_leader(Vec::new()));
+    restarted_later.push(Journal::new(three, HOUR + 1000, false));
+    assert_eq!(cause(&restarted_later), Some(Cause::Gone(vec![three])));
+
     let mut stopped_earlier = with_leader(Vec::new());
     stopped_earlier[0] = follower(1, [(HOUR - 13_000, unreachable())]);
     assert_eq!(cause(&stopped_earlier), Some(Cause::Contact(three)));
