@@ -32,10 +32,10 @@ pub(super) static PAIRS: &[(u64, &[ApacheRun])] = &[
         ApacheRun { version: "3.9", differs: &[(Measure::WriteWait, 0), (Measure::Disconnected, 0)] },
     ]),
     (0x48d15619724cd456, &[]),
-    (0x9430b6ce87e9ef01, &[
+    (0xc950a2e03afe660e, &[
         ApacheRun { version: "3.8", differs: &[(Measure::Outage, 31500000), (Measure::WriteWait, 32200000), (Measure::LocksLost, 6)] },
     ]),
-    (0x5b837eca0655af4b, &[]),
+    (0xbcbc0e7e322ec093, &[]),
     (0xcdfdb8147d0c7170, &[
         ApacheRun { version: "3.9", differs: &[(Measure::CatchUp, 2800000)] },
     ]),
@@ -74,7 +74,7 @@ pub(super) static PAIRS: &[(u64, &[ApacheRun])] = &[
     (0x8da603ff9e97f60c, &[]),
     (0xf3ca1ce6c46b9f00, &[]),
     (0xde4a3035bffe1143, &[]),
-    (0x111790647f324d06, &[]),
+    (0x9d596edbec47dcdd, &[]),
     (0xe9344a9eae59a7f5, &[]),
     // Weights
     (0xcdcd25c42ff81048, &[]),

@@ -145,7 +145,7 @@ impl FailureSpec {
             Self::Pause(_) => format!("{a} pauses"),
             Self::CutOff(_) => format!("{a} is cut off"),
             Self::CutIncoming(_) => format!("{a} receives nothing"),
-            Self::FullDisk(_) => format!("{a} has a full disk"),
+            Self::FullDisk(_) => format!("{a} can't write to its disk"),
             Self::LostDisk(_) => format!("{a} loses its disk"),
             Self::SlowDisk { delay_ms, .. } => format!("syncs of {a} take {delay_ms} ms longer"),
             Self::SlowNetwork { delay_ms, .. } => format!("messages of {a} take {delay_ms} ms longer"),
