@@ -64,6 +64,7 @@ test('servers that the lab cannot read are unknown in every view, and not down',
   await lab.until('a silent server is unknown', ([first]) => first.state === 'unknown');
   // It is "unknown" until the others have noticed the silence, and then "no".
   await select(lab, blind);
+  assert.equal(await lab.page.locator('.can-stop[data-answer="yes"]').count(), 0, 'an answer from before the silence');
   await shows(lab, '[data-panel="server"] .can-stop:not([data-answer="yes"])');
   assert.ok([1, 3].includes((await command('status', real.clients, `--can-stop=${real.client(blind)}`, '--timeout', 500)).code));
   await Promise.all([real.kill(11), app.stop()]);

@@ -9,7 +9,7 @@ use crate::live::lookups::{Answer, Lookups, PROBE, Question, Topic, escaped};
 use crate::state::live::Live;
 use crate::state::playback::Playback;
 use zebu_core::id::ServerId;
-use zebu_core::stream::{Mirror, Presence};
+use zebu_core::stream::{Mirror, Presence, Unread};
 use zebu_live::health::Health;
 use zebu_live::znodes::Details;
 
@@ -67,9 +67,11 @@ impl Live {
     pub(super) fn health(&self, playback: &Playback) -> Option<&Health> {
         let health = self.current_answers()?.health.as_ref()?.as_deref().ok()?;
 
-        // The next check takes seconds if it waits for a server that has just paused or stopped.
-        let is_down = |id| knowledge::presence(playback.mirror(), id) == Presence::Down;
-        let mut halted = playback.view.servers.iter().filter(|server| server.paused || is_down(server.id));
+        // The next check takes seconds if it waits for a server that has just paused, stopped or fallen silent.
+        let is_away = |id| {
+            matches!(knowledge::presence(playback.mirror(), id), Presence::Down | Presence::Unknown(Unread::NoAnswer))
+        };
+        let mut halted = playback.view.servers.iter().filter(|server| server.paused || is_away(server.id));
         let is_outdated = halted.any(|server| health.server(server.id).is_some_and(|known| known.concerns.is_empty()));
         (!is_outdated).then_some(health)
     }
