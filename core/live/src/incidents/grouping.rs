@@ -142,7 +142,8 @@ impl<'a> Sweep<'a> {
         let is_late = |stop: &&Entry| last.saturating_sub(stop.at_ms) <= TOGETHER_MS;
 
         // No write succeeds once the leader has given up, however late paused followers notice that.
-        if let Some(own) = self.leader.and_then(|leader| self.stops.get(&leader))
+        let of_leader = self.leader.and_then(|leader| self.stops.get(&leader));
+        if let Some(own) = of_leader
             && matches!(own.event, Event::StoppedServing { .. })
             && !is_late(own)
         {
@@ -158,7 +159,14 @@ impl<'a> Sweep<'a> {
         let own = stops.clone().filter(is_leaders).map(|stop| stop.began_ms()).min();
         let heard = stops.filter(|stop| !is_leaders(stop)).map(|stop| stop.began_ms()).max();
 
-        let from_ms = own.into_iter().chain(heard).min()?;
+        let mut from_ms = own.into_iter().chain(heard).min()?;
+
+        // Samples can't tell waiting clients from idle ones. A leader that went away has worked until then.
+        if let Some(Entry { event: Event::Unreachable { .. }, since_ms: Some(since_ms), .. }) = of_leader
+            && first.is_sampled
+        {
+            from_ms = from_ms.max(*since_ms);
+        }
         Some(Incident { from_ms, writes: Writes::FailedAtMost, ..Incident::beginning_with(kind, first) })
     }
 

@@ -238,6 +238,28 @@ fn an_outage_begins_with_the_leader_that_gives_up_even_if_its_followers_are_paus
 }
 
 #[test]
+fn idle_time_before_the_crash_of_a_sampled_leader_is_no_outage() {
+    let sampled = |id, events: &[(i64, Event)]| {
+        let mut journal = Journal::new(ServerId(id), 0, true);
+        journal.add(0, if id == 3 { serves(3, 1) } else { Event::Serving { leader: None } });
+        for (at_ms, event) in events {
+            journal.add(*at_ms, event.clone());
+            journal.entries.last_mut().unwrap().since_ms = Some(at_ms - 1000);
+        }
+        journal
+    };
+    let stopped = Event::StoppedServing { leader: None, why: None, stalled_ms: 12_000 };
+    let journals = [
+        sampled(1, &[(HOUR - 12_000, Event::Unreachable { stalled_ms: 0 })]),
+        sampled(2, &[(HOUR, stopped), (HOUR + 1000, serves(2, 2))]),
+        sampled(3, &[(HOUR, Event::Unreachable { stalled_ms: 12_000 })]),
+    ];
+
+    let election = Chronicle::of(journals.iter()).incidents.into_iter().find(Incident::is_outage).unwrap();
+    assert_eq!((election.from_ms, election.cause), (HOUR - 1000, Some(Cause::Gone(vec![ServerId(3)]))));
+}
+
+#[test]
 fn only_what_was_seen_of_a_server_itself_makes_it_the_cause() {
     let cause = |journals: &[Journal]| Chronicle::of(journals.iter()).incidents.into_iter().find_map(|one| one.cause);
     let (one, two, three) = (ServerId(1), ServerId(2), ServerId(3));
