@@ -162,10 +162,10 @@ impl<'a> Sweep<'a> {
         let mut from_ms = own.into_iter().chain(heard).min()?;
 
         // Samples can't tell waiting clients from idle ones. A leader that went away has worked until then.
-        if let Some(Entry { event: Event::Unreachable { .. }, since_ms: Some(since_ms), .. }) = of_leader
+        if let Some(Entry { event: Event::Unreachable { .. }, at_ms, .. }) = of_leader
             && first.is_sampled
         {
-            from_ms = from_ms.max(*since_ms);
+            from_ms = from_ms.max(first.at_ms.min(*at_ms));
         }
         Some(Incident { from_ms, writes: Writes::FailedAtMost, ..Incident::beginning_with(kind, first) })
     }

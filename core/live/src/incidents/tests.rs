@@ -132,7 +132,7 @@ fn samples_show_an_election_between_two_rounds_but_none_at_their_start() {
 
     journals[0].add(HOUR, serves(2, 2));
     journals[0].entries[1].since_ms = Some(HOUR - 1000);
-    journals[1].add(HOUR, Event::Unreachable { stalled_ms: 10_000 });
+    journals[1].add(HOUR, Event::StoppedServing { leader: None, why: None, stalled_ms: 10_000 });
     assert_eq!(outline(&journals), [(elected(2, 2), HOUR - 10_000, Some(HOUR), Writes::NoneCommitted)]);
     assert_eq!(Chronicle::of(journals.iter()).incidents[0].least_ms, Some(9000));
 }
@@ -256,7 +256,7 @@ fn idle_time_before_the_crash_of_a_sampled_leader_is_no_outage() {
     ];
 
     let election = Chronicle::of(journals.iter()).incidents.into_iter().find(Incident::is_outage).unwrap();
-    assert_eq!((election.from_ms, election.cause), (HOUR - 1000, Some(Cause::Gone(vec![ServerId(3)]))));
+    assert_eq!((election.from_ms, election.cause), (HOUR, Some(Cause::Gone(vec![ServerId(3)]))));
 }
 
 #[test]
