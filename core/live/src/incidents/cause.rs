@@ -41,9 +41,11 @@ pub(super) fn find(incident: &Incident, entries: &[Entry], witnesses: &[Witness]
 
     let has_stopped = |reason| since(TOGETHER_MS).iter().any(|entry| has_stopped_for(entry, reason));
     let mut gone = gone(incident, since(CAUSE_MS), witnesses);
-    gone.extend(
-        leader.filter(|leader| has_ended(*leader, incident, witnesses)).map(|leader| (leader, incident.from_ms)),
-    );
+    if let Some(leader) = leader
+        && has_ended(leader, incident, witnesses)
+    {
+        gone.insert(leader, incident.from_ms);
+    }
     let gone = to_blame(&gone, incident, leader, witnesses);
     let disks: BTreeSet<ServerId> =
         since(0).iter().filter(|entry| is_about_disk(entry)).map(|one| one.server).collect();
@@ -65,16 +67,14 @@ pub(super) fn find(incident: &Incident, entries: &[Entry], witnesses: &[Witness]
 /// An operator may restart a healthy server during an outage, so what counts is when a server was last there.
 fn gone(incident: &Incident, entries: &[Entry], witnesses: &[Witness]) -> BTreeMap<ServerId, i64> {
     let limit_ms = incident.from_ms.saturating_add(STILL_THERE_MS).min(incident.until_ms());
-    let has_run_on = |server: &ServerId| {
-        let mut journals = witnesses.iter().filter(|one| one.server == *server && !one.is_sampled);
-        journals.any(|one| one.from_ms <= incident.from_ms && one.to_ms > limit_ms)
-    };
 
     let mut gone = BTreeMap::new();
     for Entry { at_ms, since_ms, server, event, .. } in entries {
         let is_gone = match event {
             Event::Unreachable { .. } => since_ms.unwrap_or(*at_ms) <= limit_ms,
-            Event::Started => *at_ms <= incident.until_ms() && !has_run_on(server),
+            Event::Started => {
+                *at_ms <= incident.until_ms() && !has_run_on(*server, incident.from_ms, limit_ms, witnesses)
+            }
             _ => false,
         };
 
@@ -89,12 +89,20 @@ fn gone(incident: &Incident, entries: &[Entry], witnesses: &[Witness]) -> BTreeM
 
 /// Whether a server's process ended with the outage, and another one has followed. An election is quicker than a restart.
 fn has_ended(server: ServerId, incident: &Incident, witnesses: &[Witness]) -> bool {
-    let journals = || witnesses.iter().filter(|one| one.server == server && !one.is_sampled);
     let limit_ms = incident.from_ms.saturating_add(STILL_THERE_MS);
-
-    let has_run_on = journals().any(|one| one.from_ms <= incident.from_ms && one.to_ms > limit_ms);
     let soon = incident.from_ms..=incident.until_ms().saturating_add(CAUSE_MS);
-    !has_run_on && journals().any(|one| soon.contains(&one.from_ms))
+
+    let has_started = processes(server, witnesses).any(|one| soon.contains(&one.from_ms));
+    has_started && !has_run_on(server, incident.from_ms, limit_ms, witnesses)
+}
+
+/// Whether one process of a server ran through all of this time.
+fn has_run_on(server: ServerId, from_ms: i64, to_ms: i64, witnesses: &[Witness]) -> bool {
+    processes(server, witnesses).any(|one| one.from_ms <= from_ms && one.to_ms > to_ms)
+}
+
+fn processes(server: ServerId, witnesses: &[Witness]) -> impl Iterator<Item = &Witness> {
+    witnesses.iter().filter(move |one| one.server == server && !one.is_sampled)
 }
 
 /// Writes went on after a follower had gone earlier, and perhaps only the lab had lost it. Such followers are the cause
