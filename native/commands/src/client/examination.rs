@@ -75,8 +75,15 @@ impl Examination {
         let leader = leaders.map(|(id, server)| (server.status.zxid, *id)).max();
         let is_answered = write_once(probes, limit).await;
 
-        let (goal, mut has_any_written) = (leader.map(|(zxid, _)| zxid), false);
-        for (id, (mut examined, has_written)) in each(serving, |server| server.second_look(goal, limit)).await {
+        // Each follower must also get the probe's write.
+        let newest = leader.map(|(zxid, _)| zxid);
+        let mut goal = newest;
+        if let (Some((_, id)), Some(true)) = (leader, is_answered) {
+            goal = goal.max(serving[&id].zxid(limit).await);
+        }
+
+        let mut has_any_written = false;
+        for (id, (mut examined, has_written)) in each(serving, |server| server.second_look(newest, goal, limit)).await {
             examined.leads = leader.is_some_and(|(_, leader)| leader == id);
             if examined.leads {
                 evidence.has_committed = has_written || is_answered == Some(true);
@@ -193,14 +200,15 @@ async fn write_once(places: Vec<Options>, limit: Duration) -> Option<bool> {
 }
 
 impl Serving {
-    /// Returns what speaks against the server, and whether it has applied a write just now.
-    async fn second_look(self, goal: Option<Zxid>, limit: Duration) -> (Examined, bool) {
+    /// Returns what speaks against the server, and whether it has applied a write just now. `newest` is the leader's zxid
+    /// at the first look, and `goal` the one that the server must reach.
+    async fn second_look(self, newest: Option<Zxid>, goal: Option<Zxid>, limit: Duration) -> (Examined, bool) {
         let (mut examined, has_written) = match &self.own {
             Own::Checkup(checkup) => (Examined::from(&**checkup), checkup.idle_ms.is_some_and(|ms| ms < RECENT_MS)),
             Own::Figures(examined, counters) => self.watch_disk(examined.clone(), *counters, limit).await,
         };
 
-        let is_deposed = self.status.role.leads() && Some(self.status.zxid) != goal;
+        let is_deposed = self.status.role.leads() && Some(self.status.zxid) != newest;
         if is_deposed || !self.catches_up(goal, limit).await {
             examined.concerns.push(Concern::Behind);
         }
