@@ -14,7 +14,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use zebu_client::client::HostPort;
-use zebu_protocol::config::Member;
+use zebu_protocol::config::{Ensemble, Member};
+use zebu_protocol::id::ServerId;
 use zebu_server::support::task;
 
 /// The given addresses have this much time to answer, and to tell the usual ports.
@@ -99,7 +100,8 @@ impl Search {
             return;
         }
         let configured = identity::client_address(member, self.servers.access.tls.is_some());
-        if let Some(address) = configured.clone().filter(|address| self.servers.state.lock().given.contains(address)) {
+        let given = configured.clone().filter(|address| self.servers.state.lock().given.contains(address));
+        if let Some(address) = given.or_else(|| self.given_at_its_host()) {
             // It may be down, and unable to tell its id.
             return self.found(address, true);
         }
@@ -114,6 +116,12 @@ impl Search {
                 return self.found(address, false);
             }
         }
+    }
+
+    fn given_at_its_host(&self) -> Option<HostPort> {
+        let state = self.servers.state.lock();
+        let given = state.given.iter().filter(|address| state.client_ports.contains(&address.port));
+        by_host(self.remote.id, state.members.as_ref()?, given)
     }
 
     fn found(&self, address: HostPort, is_given: bool) {
@@ -154,5 +162,32 @@ impl Search {
             .into_iter()
             .filter(|identity| !identity.is_standalone)
             .for_each(|identity| self.servers.learn_from(identity));
+    }
+}
+
+/// The one address at a member's host, unless another member has that host too.
+fn by_host<'a>(id: ServerId, members: &Ensemble, addresses: impl Iterator<Item = &'a HostPort>) -> Option<HostPort> {
+    let host = identity::host(members.member(id)?)?;
+    let neighbours = members.members().filter(|(_, member)| identity::host(member).as_ref() == Some(&host));
+    let there: Vec<&HostPort> = addresses.filter(|address| address.host == host).collect();
+
+    match (neighbours.count(), &there[..]) {
+        (1, [address]) => Some((*address).clone()),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_address_belongs_to_a_member_only_if_its_host_has_no_other() {
+        let lines = "server.1=a:1:2\nserver.2=b:1:2\nserver.3=b:3:4\nserver.4=c:1:2\nserver.5=d:1:2";
+        let members = Ensemble::parse(lines).unwrap();
+        let given: [HostPort; 4] = ["a:2181", "b:2181", "c:2181", "c:2182"].map(|text| text.parse().unwrap());
+
+        let found = [1, 2, 3, 4, 5].map(|id| by_host(ServerId(id), &members, given.iter()));
+        assert_eq!(found, [Some(given[0].clone()), None, None, None, None]);
     }
 }
