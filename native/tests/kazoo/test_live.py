@@ -348,6 +348,18 @@ class CanStop(LiveTest):
         for listed, target in (([first], ""), ([last], ""), (servers, last.address), (servers, first.id)):
             self.assertRegex(self.answer(listed, target, "--timeout=500")[1], "yes: it is already down or without")
 
+    def test_the_answer_does_not_wait_for_a_session_at_a_read_only_server(self):
+        self.ensemble = EnsembleWithSwitches(self._testMethodName, 3, **{"readonlymode.enabled": "true"})
+        self.addCleanup(self.ensemble.close)
+        servers = first, second, last = list(self.ensemble.start().servers.values())
+        first.stop()
+        second.stop()
+        wait_for("the last one is read-only", lambda: last.mode() == "read-only")
+
+        known = len(last.log.read_text())
+        self.assertEqual(self.answer(servers, last.address, "--timeout=500")[0], 0)
+        self.assertNotIn("closing connection: this server is read-only", last.log.read_text()[known:])
+
     def test_a_probe_that_is_refused_is_no_waiting_write(self):
         servers = list(self.begin(maxClientCnxns=1).servers.values())
         for server in servers:

@@ -1,7 +1,7 @@
 //! Finds out which member of which ensemble answers at an address, and where the other members may be.
 
 use super::admin::{Admin, AdminError};
-use super::server_status::{ServerStatus, StatusError};
+use super::server_status::{Role, ServerStatus, StatusError};
 use super::time_limit::timeout;
 use super::{Options, four_letter_word, start};
 use serde::Deserialize;
@@ -57,19 +57,22 @@ impl Identity {
         limit: Duration,
     ) -> Result<Identity, IdentityError> {
         let tls = options.tls.clone();
-        let is_zebu = match ServerStatus::ask_briefly(address.clone(), tls.clone(), limit).await {
-            Ok(status) => status.is_zebu(),
-            Err(StatusError::NotAllowed) => false,
+        let (is_zebu, is_read_only) = match ServerStatus::ask_briefly(address.clone(), tls.clone(), limit).await {
+            Ok(status) => (status.is_zebu(), status.role == Role::ReadOnly),
+            Err(StatusError::NotAllowed) => (false, false),
             Err(error) => return Err(IdentityError::Status(error)),
         };
 
-        let identity = match Identity::by_conf(address, tls.clone(), limit).await {
+        let mut told = Identity::by_conf(address, tls.clone(), limit).await;
+        // A read-only server refuses other clients, which then try again until the limit.
+        if told.is_none() && (options.read_only || !is_read_only) {
+            told = Identity::by_session(address, options, limit).await;
+        }
+
+        let identity = match told {
             Some(identity) => identity,
-            None => match Identity::by_session(address, options, limit).await {
-                Some(identity) => identity,
-                None if is_zebu => return Identity::by_checkup(address, tls, limit).await.ok_or(IdentityError::Hidden),
-                None => return Err(IdentityError::Hidden),
-            },
+            None if is_zebu => return Identity::by_checkup(address, tls, limit).await.ok_or(IdentityError::Hidden),
+            None => return Err(IdentityError::Hidden),
         };
         if !(identity.is_standalone && is_zebu) {
             return Ok(identity);
