@@ -9,7 +9,7 @@ use zebu_core::sim::timed_fault::FaultSpec;
 
 #[derive(Debug, clap::Args)]
 pub struct Requirements {
-    /// The failures under which writes must go on. The two limits then apply only to these.
+    /// The failures under which writes must go on or resume. The two limits then apply only to these.
     #[arg(long, value_name = "KINDS", value_delimiter = ',')]
     survive: Vec<Kind>,
     /// The longest time without writes that a failure may cause.
