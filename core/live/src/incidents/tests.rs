@@ -1,5 +1,5 @@
 use super::*;
-use zebu_protocol::id::SessionId;
+use zebu_protocol::id::{SessionId, Zxid};
 use zebu_protocol::protocol_event::StandDown;
 
 const HOUR: i64 = 3_600_000;
@@ -44,6 +44,22 @@ fn the_survivors_tell_one_election_with_its_sessions() {
 
     let election = &Chronicle::of(journals.iter()).incidents[0];
     assert_eq!((election.first.server, &election.sessions[..]), (ServerId(2), &[SessionId(7).into()][..]));
+}
+
+#[test]
+fn an_outage_does_not_begin_with_trouble_that_was_over() {
+    let members = Event::Reconfigured { version: Zxid::new(Epoch(1), 5), voters: vec![], observers: vec![] };
+    for trouble in [Event::SlowSync { took_ms: 1900 }, members] {
+        let gone = stops(StandDown::LeaderGone, 0);
+        let first = |before_ms: i64| {
+            let journals = [
+                follower(1, [(HOUR - before_ms, trouble.clone()), (HOUR, gone.clone()), (HOUR + 250, serves(2, 2))]),
+                follower(2, [(HOUR, gone.clone()), (HOUR + 251, serves(2, 2))]),
+            ];
+            Chronicle::of(journals.iter()).incidents.remove(0).first.event
+        };
+        assert_eq!((first(10_000), first(500)), (gone.clone(), trouble.clone()));
+    }
 }
 
 #[test]
