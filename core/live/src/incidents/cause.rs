@@ -1,9 +1,12 @@
-//! Finds what has stopped the writes. A server is named only for what was seen of itself, since each side of a cut link
-//! reports the other as lost.
+//! Finds what has stopped the writes.
+//!
+//! A server is named only for what was seen of itself, since each side of a cut link reports the other as lost. That must
+//! also explain the harm: it was at the same time, and the server is the leader, or the others were no quorum.
 
 use super::{CAUSE_MS, Entry, Event, Incident, Kind, TOGETHER_MS, Witness, Writes};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+use zebu_protocol::config::Ensemble;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::protocol_event::StandDown;
 
@@ -23,106 +26,167 @@ pub enum Cause {
     Contact(ServerId),
 }
 
-/// The cause of an outage or a stall. The entries are in order of time.
-pub(super) fn find(incident: &Incident, entries: &[Entry], witnesses: &[Witness]) -> Option<Cause> {
-    if incident.writes == Writes::Unknown || !(incident.is_outage() || incident.kind == Kind::Stall) {
-        return None;
-    }
-
-    let position = |at_ms: i64| entries.partition_point(|entry| entry.at_ms < at_ms);
-    let since = |before_ms: i64| {
-        let end = position(incident.until_ms().saturating_add(TOGETHER_MS));
-        entries.get(position(incident.from_ms.saturating_sub(before_ms))..end).unwrap_or_default()
-    };
-    let leader = entries[..position(incident.from_ms)].iter().rev().find_map(|entry| match entry.event {
-        Event::Serving { leader } => leader.map(|(leader, _)| leader),
-        _ => None,
-    });
-
-    let has_stopped = |reason| since(TOGETHER_MS).iter().any(|entry| has_stopped_for(entry, reason));
-    let mut gone = gone(incident, since(CAUSE_MS), witnesses);
-    if let Some(leader) = leader
-        && has_ended(leader, incident, witnesses)
-    {
-        gone.insert(leader, incident.from_ms);
-    }
-    let gone = to_blame(&gone, incident, leader, witnesses);
-    let disks: BTreeSet<ServerId> =
-        since(0).iter().filter(|entry| is_about_disk(entry)).map(|one| one.server).collect();
-    if !gone.is_empty() {
-        Some(Cause::Gone(gone))
-    } else if !disks.is_empty() {
-        Some(Cause::Disks(disks.into_iter().collect()))
-    } else if has_stopped(StandDown::Reconfigured) {
-        Some(Cause::Reconfiguration)
-    } else if incident.is_outage() && !has_stopped(StandDown::CounterUsedUp) {
-        leader.map(Cause::Contact)
-    } else {
-        None
-    }
+/// All that a cause can rest on.
+pub(super) struct Observations<'a> {
+    /// In order of time.
+    pub entries: &'a [Entry],
+    pub witnesses: &'a [Witness],
+    /// The newest members.
+    pub members: Option<&'a Ensemble>,
 }
 
-/// The servers that were gone, and since when.
-///
-/// An operator may restart a healthy server during an outage, so what counts is when a server was last there.
-fn gone(incident: &Incident, entries: &[Entry], witnesses: &[Witness]) -> BTreeMap<ServerId, i64> {
-    let limit_ms = incident.from_ms.saturating_add(STILL_THERE_MS).min(incident.until_ms());
+impl Observations<'_> {
+    /// The cause of an outage or of one stall.
+    pub fn cause(&self, incident: &Incident) -> Option<Cause> {
+        if incident.writes == Writes::Unknown || !(incident.is_outage() || incident.kind == Kind::Stall) {
+            return None;
+        }
 
-    let mut gone = BTreeMap::new();
-    for Entry { at_ms, since_ms, server, event, .. } in entries {
-        let is_gone = match event {
-            Event::Unreachable { .. } => since_ms.unwrap_or(*at_ms) <= limit_ms,
-            Event::Started => {
-                *at_ms <= incident.until_ms() && !has_run_on(*server, incident.from_ms, limit_ms, witnesses)
-            }
-            _ => false,
-        };
+        let leader = self.between(i64::MIN, incident.from_ms).iter().rev().find_map(|entry| match entry.event {
+            Event::Serving { leader } => leader.map(|(leader, _)| leader),
+            _ => None,
+        });
+        if let Some(cause) = self.failed_servers(incident, leader) {
+            return Some(cause);
+        }
 
-        if is_gone {
-            gone.entry(*server).or_insert(*at_ms);
-        } else if matches!(event, Event::Serving { .. }) && *at_ms < incident.from_ms {
-            gone.remove(server);
+        let has_stopped =
+            |reason| self.around(incident, TOGETHER_MS).iter().any(|entry| has_stopped_for(entry, reason));
+        if has_stopped(StandDown::Reconfigured) {
+            Some(Cause::Reconfiguration)
+        } else if incident.is_outage() && !has_stopped(StandDown::CounterUsedUp) {
+            leader.map(Cause::Contact)
+        } else {
+            None
         }
     }
-    gone
-}
 
-/// Whether a server's process ended with the outage, and another one has followed. An election is quicker than a restart.
-fn has_ended(server: ServerId, incident: &Incident, witnesses: &[Witness]) -> bool {
-    let limit_ms = incident.from_ms.saturating_add(STILL_THERE_MS);
-    let soon = incident.from_ms..=incident.until_ms().saturating_add(CAUSE_MS);
+    fn failed_servers(&self, incident: &Incident, leader: Option<ServerId>) -> Option<Cause> {
+        let (mut gone, mut slow) = (self.gone(incident), self.slow_disks(incident));
+        if let Some(leader) = leader.filter(|leader| self.has_ended(*leader, incident)) {
+            gone.insert(leader, incident.from_ms);
+        }
 
-    let has_started = processes(server, witnesses).any(|one| soon.contains(&one.from_ms));
-    has_started && !has_run_on(server, incident.from_ms, limit_ms, witnesses)
-}
+        let failed: BTreeSet<ServerId> = gone.keys().chain(&slow).copied().collect();
+        let needed = self.needed(&failed, incident);
+        gone.retain(|server, _| Some(*server) == leader || needed.contains(server));
+        slow.retain(|server| Some(*server) == leader || needed.contains(server));
 
-/// Whether one process of a server ran through all of this time.
-fn has_run_on(server: ServerId, from_ms: i64, to_ms: i64, witnesses: &[Witness]) -> bool {
-    processes(server, witnesses).any(|one| one.from_ms <= from_ms && one.to_ms > to_ms)
-}
+        // Writes went on after a follower had gone earlier, and perhaps only the lab had lost it.
+        let began_ms = incident.from_ms.saturating_sub(TOGETHER_MS);
+        let last = Vec::from_iter(gone.keys().copied().filter(|id| Some(*id) == leader || gone[id] >= began_ms));
+        if !last.is_empty() {
+            Some(Cause::Gone(last))
+        } else if !slow.is_empty() {
+            Some(Cause::Disks(slow.into_iter().collect()))
+        } else if !gone.is_empty() && incident.first.is_sampled {
+            // Samples show late that their leader has given up.
+            Some(Cause::Gone(gone.into_keys().collect()))
+        } else {
+            None
+        }
+    }
 
-fn processes(server: ServerId, witnesses: &[Witness]) -> impl Iterator<Item = &Witness> {
-    witnesses.iter().filter(move |one| one.server == server && !one.is_sampled)
-}
+    /// The voters among these failed servers, if the others that served were no quorum.
+    fn needed(&self, failed: &BTreeSet<ServerId>, incident: &Incident) -> BTreeSet<ServerId> {
+        let later = self.between(incident.from_ms, i64::MAX);
+        let has_changed = later.iter().any(|entry| matches!(entry.event, Event::Reconfigured { .. }));
+        let Some(members) = self.members.filter(|_| !has_changed) else { return BTreeSet::new() };
 
-/// Writes went on after a follower had gone earlier, and perhaps only the lab had lost it. Such followers are the cause
-/// only if nobody else is, and they are many: samples show late that their leader has given up.
-fn to_blame(
-    gone: &BTreeMap<ServerId, i64>,
-    incident: &Incident,
-    leader: Option<ServerId>,
-    witnesses: &[Witness],
-) -> Vec<ServerId> {
-    let began_ms = incident.from_ms.saturating_sub(TOGETHER_MS);
-    let is_last = |server: &ServerId| Some(*server) == leader || gone[server] >= began_ms;
-    let last: Vec<ServerId> = gone.keys().copied().filter(is_last).collect();
+        let serving = self.serving_at(incident.from_ms.saturating_sub(TOGETHER_MS));
+        if members.has_quorum(&serving.difference(failed).copied().collect()) {
+            return BTreeSet::new();
+        }
+        members.voters().filter(|voter| failed.contains(voter)).collect()
+    }
 
-    let known: BTreeSet<ServerId> = witnesses.iter().map(|one| one.server).collect();
-    if last.is_empty() && gone.len() * 2 >= known.len() { gone.keys().copied().collect() } else { last }
-}
+    fn serving_at(&self, at_ms: i64) -> BTreeSet<ServerId> {
+        let mut serving = BTreeSet::new();
+        for entry in self.between(i64::MIN, at_ms) {
+            match entry.event {
+                Event::Serving { .. } => _ = serving.insert(entry.server),
+                Event::LearnerJoined(learner) => _ = serving.insert(learner),
+                Event::LearnerLost(learner) => _ = serving.remove(&learner),
+                Event::Started | Event::StoppedServing { .. } | Event::Unreachable { .. } => {
+                    serving.remove(&entry.server);
+                }
+                Event::SessionsExpired { .. }
+                | Event::SlowSync { .. }
+                | Event::Reconfigured { .. }
+                | Event::WritesWaited => {}
+            }
+        }
+        serving
+    }
 
-fn is_about_disk(entry: &Entry) -> bool {
-    matches!(entry.event, Event::SlowSync { .. }) || has_stopped_for(entry, StandDown::DiskHangs)
+    /// The servers that were gone, and since when.
+    ///
+    /// An operator may restart a healthy server during an outage, so what counts is when a server was last there.
+    fn gone(&self, incident: &Incident) -> BTreeMap<ServerId, i64> {
+        let limit_ms = incident.from_ms.saturating_add(STILL_THERE_MS).min(incident.until_ms());
+
+        let mut gone = BTreeMap::new();
+        for Entry { at_ms, since_ms, server, event, .. } in self.around(incident, CAUSE_MS) {
+            let is_gone = match event {
+                Event::Unreachable { .. } => since_ms.unwrap_or(*at_ms) <= limit_ms,
+                Event::Started => {
+                    *at_ms <= incident.until_ms() && !self.has_run_on(*server, incident.from_ms, limit_ms)
+                }
+                _ => false,
+            };
+
+            if is_gone {
+                gone.entry(*server).or_insert(*at_ms);
+            } else if matches!(event, Event::Serving { .. }) && *at_ms < incident.from_ms {
+                gone.remove(server);
+            }
+        }
+        gone
+    }
+
+    /// The servers whose disks hung, or were busy with one write for half of the time.
+    fn slow_disks(&self, incident: &Incident) -> BTreeSet<ServerId> {
+        let now_ms = self.witnesses.iter().map(|one| one.to_ms).max().unwrap_or(0);
+        let to_ms = incident.to_ms.unwrap_or(now_ms);
+        let half_ms = to_ms.saturating_sub(incident.from_ms) / 2;
+
+        let is_long = |entry: &&Entry| {
+            let shared_ms = entry.at_ms.min(to_ms).saturating_sub(entry.began_ms().max(incident.from_ms));
+            matches!(entry.event, Event::SlowSync { .. }) && shared_ms >= half_ms.max(1)
+        };
+        let slow = self.between(incident.from_ms, i64::MAX).iter().filter(is_long);
+        let hung = self.around(incident, 0).iter().filter(|entry| has_stopped_for(entry, StandDown::DiskHangs));
+        slow.chain(hung).map(|entry| entry.server).collect()
+    }
+
+    /// Whether a server's process ended with the outage, and another one has followed. An election is quicker than a
+    /// restart.
+    fn has_ended(&self, server: ServerId, incident: &Incident) -> bool {
+        let limit_ms = incident.from_ms.saturating_add(STILL_THERE_MS);
+        let soon = incident.from_ms..=incident.until_ms().saturating_add(CAUSE_MS);
+
+        let has_started = self.processes(server).any(|one| soon.contains(&one.from_ms));
+        has_started && !self.has_run_on(server, incident.from_ms, limit_ms)
+    }
+
+    /// Whether one process of a server ran through all of this time.
+    fn has_run_on(&self, server: ServerId, from_ms: i64, to_ms: i64) -> bool {
+        self.processes(server).any(|one| one.from_ms <= from_ms && one.to_ms > to_ms)
+    }
+
+    fn processes(&self, server: ServerId) -> impl Iterator<Item = &Witness> {
+        self.witnesses.iter().filter(move |one| one.server == server && !one.is_sampled)
+    }
+
+    /// The entries from so many milliseconds before an incident until shortly after it.
+    fn around(&self, incident: &Incident, before_ms: i64) -> &[Entry] {
+        self.between(incident.from_ms.saturating_sub(before_ms), incident.until_ms().saturating_add(TOGETHER_MS))
+    }
+
+    fn between(&self, from_ms: i64, to_ms: i64) -> &[Entry] {
+        let position = |at_ms: i64| self.entries.partition_point(|entry| entry.at_ms < at_ms);
+        self.entries.get(position(from_ms)..position(to_ms)).unwrap_or_default()
+    }
 }
 
 fn has_stopped_for(entry: &Entry, reason: StandDown) -> bool {

@@ -11,7 +11,7 @@ const MAX_ENTRIES: usize = 200;
 /// The most sessions that an entry names.
 const MAX_SESSIONS: usize = 20;
 
-/// Expiries and slow syncs within this many milliseconds share an entry.
+/// Expiries within this many milliseconds share an entry.
 const SHARED_MS: i64 = 10_000;
 
 /// The events of one server process. Times are milliseconds since 1970.
@@ -186,14 +186,13 @@ impl Entry {
 
 impl Event {
     fn absorbs(&mut self, later: &Event) -> bool {
-        match (self, later) {
-            (Event::SessionsExpired { sessions, count }, Event::SessionsExpired { sessions: more, count: added }) => {
-                sessions.extend(more.iter().take(MAX_SESSIONS.saturating_sub(sessions.len())));
-                *count += added;
-            }
-            (Event::SlowSync { took_ms }, Event::SlowSync { took_ms: later }) => *took_ms = *later.max(took_ms),
-            _ => return false,
-        }
+        let (Event::SessionsExpired { sessions, count }, Event::SessionsExpired { sessions: more, count: added }) =
+            (self, later)
+        else {
+            return false;
+        };
+        sessions.extend(more.iter().take(MAX_SESSIONS.saturating_sub(sessions.len())));
+        *count += added;
         true
     }
 }

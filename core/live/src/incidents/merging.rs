@@ -1,6 +1,7 @@
 //! Makes one incident of all that belongs to one event, such as a slow disk, the writes that wait for it, and the
 //! sessions that expire.
 
+use super::cause::Observations;
 use super::{AFTERMATH_MS, CAUSE_MS, Entry, Event, Incident, Kind, MAX_SESSIONS, PAUSE_MS, Stall, TOGETHER_MS, Writes};
 use zebu_protocol::id::ServerId;
 
@@ -8,7 +9,7 @@ use zebu_protocol::id::ServerId;
 const MAX_PARTS: usize = 8;
 
 /// Adds the stalls, each with its leader and whether it goes on. One that ends in an election is the start of its outage.
-pub(super) fn add_stalls(incidents: &mut Vec<Incident>, stalls: &[(ServerId, Stall, bool)]) {
+pub(super) fn add_stalls(incidents: &mut Vec<Incident>, stalls: &[(ServerId, Stall, bool)], seen: &Observations<'_>) {
     for &(server, Stall { from_ms, to_ms }, goes_on) in stalls {
         let (waited_ms, end) = (to_ms.saturating_sub(from_ms), (!goes_on).then_some(to_ms));
         let overlaps = |other: &&mut Incident| {
@@ -30,15 +31,21 @@ pub(super) fn add_stalls(incidents: &mut Vec<Incident>, stalls: &[(ServerId, Sta
             continue;
         }
 
-        let is_recent = |other: &&mut Incident| other.kind == Kind::Stall && from_ms - other.until_ms() <= PAUSE_MS;
-        match incidents.iter_mut().rfind(is_recent) {
-            Some(earlier) => (earlier.to_ms, earlier.least_ms) = (end, earlier.least_ms.max(Some(waited_ms))),
-            None => {
-                let first =
-                    Entry { at_ms: from_ms, since_ms: None, server, is_sampled: false, event: Event::WritesWaited };
-                let stall = Incident::beginning_with(Kind::Stall, &first);
-                incidents.push(Incident { to_ms: end, writes: Writes::Waited, least_ms: Some(waited_ms), ..stall });
-            }
+        let first = Entry { at_ms: from_ms, since_ms: None, server, is_sampled: false, event: Event::WritesWaited };
+        let mut stall = Incident {
+            to_ms: end,
+            writes: Writes::Waited,
+            least_ms: Some(waited_ms),
+            ..Incident::beginning_with(Kind::Stall, &first)
+        };
+        stall.cause = seen.cause(&stall);
+
+        let is_like = |other: &&mut Incident| {
+            other.kind == Kind::Stall && other.cause == stall.cause && from_ms - other.until_ms() <= PAUSE_MS
+        };
+        match incidents.iter_mut().rfind(is_like) {
+            Some(earlier) => (earlier.to_ms, earlier.least_ms) = (end, earlier.least_ms.max(stall.least_ms)),
+            None => incidents.push(stall),
         }
     }
 }

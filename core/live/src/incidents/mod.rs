@@ -13,8 +13,10 @@ pub use journal::{Entry, Event, Journal, Journals, Stall};
 pub use load::Load;
 
 use crate::client::Client;
+use cause::Observations;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
+use zebu_protocol::config::Ensemble;
 use zebu_protocol::id::{Epoch, ServerId};
 
 /// Sessions that expire within so many milliseconds after an incident count as its victims. A new leader gives each
@@ -27,7 +29,7 @@ const TOGETHER_MS: i64 = 2500;
 /// Trouble this shortly before an election may be its cause.
 const CAUSE_MS: i64 = 15_000;
 
-/// Expiries, stalls or slow syncs with shorter pauses are one incident.
+/// Expiries, slow syncs, or stalls of one cause with shorter pauses are one incident.
 const PAUSE_MS: i64 = 30_000;
 
 /// The most expired sessions that an incident names. Each entry has only a few, so these come from several moments.
@@ -182,8 +184,9 @@ impl Chronicle {
         serde_json::to_vec(self).unwrap_or_default()
     }
 
-    /// Combines the journals of several servers, or of several processes of one.
-    pub fn of<'a>(journals: impl Iterator<Item = &'a Journal>) -> Chronicle {
+    /// Combines the journals of several servers, or of several processes of one. Without the newest `members`, no follower is
+    /// named as a cause.
+    pub fn of<'a>(journals: impl Iterator<Item = &'a Journal>, members: Option<&Ensemble>) -> Chronicle {
         let (mut chronicle, mut entries, mut stalls) = (Chronicle::default(), Vec::new(), Vec::new());
         let journals: Vec<&Journal> = journals.collect();
         let now_ms = journals.iter().map(|journal| journal.witness.to_ms).max().unwrap_or(0);
@@ -201,12 +204,13 @@ impl Chronicle {
 
         grouping::sort(&mut entries);
         let mut incidents = grouping::incidents(&entries);
+        let seen = Observations { entries: &entries, witnesses: &chronicle.witnesses, members };
         stalls.sort_by_key(|(_, stall, _)| stall.from_ms);
-        merging::add_stalls(&mut incidents, &stalls);
+        merging::add_stalls(&mut incidents, &stalls, &seen);
 
         chronicle.incidents = newest(merging::merge(incidents));
-        for incident in &mut chronicle.incidents {
-            incident.cause = cause::find(incident, &entries, &chronicle.witnesses);
+        for outage in chronicle.incidents.iter_mut().filter(|incident| incident.is_outage()) {
+            outage.cause = seen.cause(outage);
         }
         chronicle
     }

@@ -28,8 +28,30 @@ fn follower(id: i64, events: impl IntoIterator<Item = (i64, Event)>) -> Journal 
     journal
 }
 
+/// Of the voters 1 to 3 and the observer 4.
+fn chronicle<'a>(journals: impl Iterator<Item = &'a Journal>) -> Chronicle {
+    let members = Ensemble::parse("server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\nserver.4=d:1:2:observer");
+    Chronicle::of(journals, Some(&members.unwrap()))
+}
+
+/// The leader 3, at which writes have waited in these times after `HOUR`.
+fn stalled(times: &[(i64, i64)]) -> Journal {
+    let mut leader = follower(3, []);
+    for (from_ms, to_ms) in times {
+        leader.add_stall(Stall { from_ms: HOUR + from_ms, to_ms: HOUR + to_ms });
+        leader.is_stalled = false;
+    }
+    leader
+}
+
+/// The longest wait and the cause of each stall, oldest first.
+fn stalls(journals: &[Journal]) -> Vec<(i64, Option<Cause>)> {
+    let incidents = chronicle(journals.iter()).incidents.into_iter().rev();
+    incidents.filter(|one| one.kind == Kind::Stall).map(|one| (one.least_ms.unwrap(), one.cause)).collect()
+}
+
 fn outline(journals: &[Journal]) -> Vec<(Kind, i64, Option<i64>, Writes)> {
-    let incidents = Chronicle::of(journals.iter()).incidents;
+    let incidents = chronicle(journals.iter()).incidents;
     incidents.into_iter().map(|one| (one.kind, one.from_ms, one.to_ms, one.writes)).collect()
 }
 
@@ -42,7 +64,7 @@ fn the_survivors_tell_one_election_with_its_sessions() {
     ];
     assert_eq!(outline(&journals), [(elected(2, 2), HOUR + 2, Some(HOUR + 250), Writes::Failed)]);
 
-    let election = &Chronicle::of(journals.iter()).incidents[0];
+    let election = &chronicle(journals.iter()).incidents[0];
     assert_eq!((election.first.server, &election.sessions[..]), (ServerId(2), &[SessionId(7).into()][..]));
 }
 
@@ -56,7 +78,7 @@ fn an_outage_does_not_begin_with_trouble_that_was_over() {
                 follower(1, [(HOUR - before_ms, trouble.clone()), (HOUR, gone.clone()), (HOUR + 250, serves(2, 2))]),
                 follower(2, [(HOUR, gone.clone()), (HOUR + 251, serves(2, 2))]),
             ];
-            Chronicle::of(journals.iter()).incidents.remove(0).first.event
+            chronicle(journals.iter()).incidents.remove(0).first.event
         };
         assert_eq!((first(10_000), first(500)), (gone.clone(), trouble.clone()));
     }
@@ -71,7 +93,7 @@ fn a_restart_of_all_servers_is_an_election_even_if_a_follower_tells_it_first() {
         journal
     };
     let journals = [started(1, HOUR + 299), started(3, HOUR + 300)];
-    let [election] = &Chronicle::of(journals.iter()).incidents[..] else { panic!("{:?}", outline(&journals)) };
+    let [election] = &chronicle(journals.iter()).incidents[..] else { panic!("{:?}", outline(&journals)) };
     assert_eq!((&election.kind, election.parts.len()), (&elected(3, 5), 2));
 }
 
@@ -87,7 +109,7 @@ fn followers_that_die_are_incidents_beside_the_election_but_those_that_take_part
     let journals =
         [follower(3, leader), follower(2, [(HOUR + 20, stops(StandDown::LeaderGone, 0)), (HOUR + 9001, serves(3, 2))])];
 
-    let incidents = Chronicle::of(journals.iter()).incidents;
+    let incidents = chronicle(journals.iter()).incidents;
     let kinds: Vec<&Kind> = incidents.iter().map(|incident| &incident.kind).collect();
     assert_eq!(kinds, [&elected(3, 2), &Kind::Lost(ServerId(1)), &elected(3, 1)]);
     assert_eq!((incidents[0].at_ms(), &incidents[0].first.event), (HOUR + 9000, &lost(1)));
@@ -150,7 +172,7 @@ fn samples_show_an_election_between_two_rounds_but_none_at_their_start() {
     journals[0].entries[1].since_ms = Some(HOUR - 1000);
     journals[1].add(HOUR, Event::StoppedServing { leader: None, why: None, stalled_ms: 10_000 });
     assert_eq!(outline(&journals), [(elected(2, 2), HOUR - 10_000, Some(HOUR), Writes::NoneCommitted)]);
-    assert_eq!(Chronicle::of(journals.iter()).incidents[0].least_ms, Some(9000));
+    assert_eq!(chronicle(journals.iter()).incidents[0].least_ms, Some(9000));
 }
 
 #[test]
@@ -177,14 +199,50 @@ fn stalls_are_one_incident_with_the_slow_disk_and_the_sessions_of_that_time() {
         leader.is_stalled = false;
         leader.add_stall(Stall { from_ms, to_ms });
     }
-    let slow = follower(1, [(HOUR + 3900, Event::SlowSync { took_ms: 3900 })]);
-    let stall = |leader: &Journal| Chronicle::of([leader, &slow].into_iter()).incidents.remove(0);
+    let slow = follower(1, [3900, 8000, 11_900].map(|ms| (HOUR + ms, Event::SlowSync { took_ms: 3900 })));
+    let stall = |leader: &Journal| chronicle([leader, &slow].into_iter()).incidents.remove(0);
     assert_eq!(stall(&leader).to_ms, None);
 
     leader.is_stalled = false;
     let Incident { kind, to_ms, least_ms, parts, expired, .. } = stall(&leader);
     assert_eq!((kind, to_ms, least_ms, expired), (Kind::Stall, Some(HOUR + 9500), Some(4100), 1));
-    assert_eq!((&parts[..], outline(&[leader, slow.clone()]).len()), (&slow.entries[1..], 2));
+    assert_eq!((&parts[..], outline(&[leader, slow.clone()]).len()), (&slow.entries[1..2], 2));
+}
+
+#[test]
+fn each_stall_has_its_own_cause() {
+    let pauses = [(HOUR + 3000, Event::Unreachable { stalled_ms: 0 }), (HOUR + 5500, Event::Serving { leader: None })];
+    let mut paused = follower(1, pauses);
+    paused.entries[1].since_ms = Some(HOUR - 500);
+    let mut leader = stalled(&[(0, 5000), (25_000, 34_000), (50_000, 56_000)]);
+    leader.add(HOUR + 34_000, Event::SlowSync { took_ms: 9000 });
+
+    let (gone, disk) = (Cause::Gone(vec![ServerId(1)]), Cause::Disks(vec![ServerId(3)]));
+    assert_eq!(stalls(&[paused, leader]), [(5000, Some(gone)), (9000, Some(disk)), (6000, None)]);
+}
+
+#[test]
+fn a_failure_is_the_cause_only_if_it_explains_the_wait() {
+    let slow = |id, took_ms| follower(id, [(HOUR + 6000, Event::SlowSync { took_ms })]);
+    let dead = |id| follower(id, [(HOUR, Event::Unreachable { stalled_ms: 0 })]);
+    let well = |id| follower(id, []);
+    let away = |id| follower(id, [(HOUR - 600_000, Event::Unreachable { stalled_ms: 0 })]);
+    let ids = |ids: &[i64]| ids.iter().copied().map(ServerId).collect();
+
+    for (others, cause) in [
+        ([well(1), well(2), slow(4, 6000)], None),
+        ([well(1), well(2), dead(4)], None),
+        ([away(1), well(2), dead(4)], None),
+        ([slow(1, 6000), well(2), well(4)], None),
+        ([dead(1), well(2), well(4)], None),
+        ([slow(1, 1500), away(2), well(4)], None),
+        ([slow(1, 6000), away(2), slow(4, 6000)], Some(Cause::Disks(ids(&[1])))),
+        ([slow(1, 6000), slow(2, 6000), well(4)], Some(Cause::Disks(ids(&[1, 2])))),
+        ([dead(1), away(2), dead(4)], Some(Cause::Gone(ids(&[1])))),
+    ] {
+        let journals: Vec<Journal> = others.into_iter().chain([stalled(&[(0, 6000)])]).collect();
+        assert_eq!(stalls(&journals), [(6000, cause)], "{journals:?}");
+    }
 }
 
 #[test]
@@ -195,7 +253,7 @@ fn a_restart_of_a_follower_is_one_incident() {
     restarted.add(HOUR + 5200, serves(3, 1));
     let journals = [follower(3, [(HOUR, Event::LearnerLost(one))]), restarted];
 
-    let incidents = Chronicle::of(journals.iter()).incidents;
+    let incidents = chronicle(journals.iter()).incidents;
     assert_eq!(
         (incidents.len(), &incidents[0].kind, &incidents[0].parts[0].event),
         (2, &Kind::Lost(one), &Event::Started)
@@ -239,7 +297,7 @@ fn a_dead_leader_is_part_of_its_election_even_if_a_paused_follower_learns_of_it_
         follower(2, [(HOUR, gone), (HOUR + 9050, serves(2, 2))]),
         follower(3, [(HOUR, Event::Unreachable { stalled_ms: 0 })]),
     ];
-    let [election, _first] = &Chronicle::of(journals.iter()).incidents[..] else { panic!("{:?}", outline(&journals)) };
+    let [election, _first] = &chronicle(journals.iter()).incidents[..] else { panic!("{:?}", outline(&journals)) };
     assert_eq!((election.first.at_ms, election.least_ms), (HOUR, Some(50)));
 }
 
@@ -249,7 +307,7 @@ fn an_outage_begins_with_the_leader_that_gives_up_even_if_its_followers_are_paus
     let leader = [(HOUR, stops(StandDown::LostQuorum, 10_000)), (HOUR + 13_050, serves(3, 2))];
     let journals = [follower(1, wakes()), follower(2, wakes()), follower(3, leader)];
 
-    let [election, _first] = &Chronicle::of(journals.iter()).incidents[..] else { panic!("{:?}", outline(&journals)) };
+    let [election, _first] = &chronicle(journals.iter()).incidents[..] else { panic!("{:?}", outline(&journals)) };
     assert_eq!((election.least_ms, &election.cause), (Some(23_050), &Some(Cause::Contact(ServerId(3)))));
 }
 
@@ -271,13 +329,13 @@ fn idle_time_before_the_crash_of_a_sampled_leader_is_no_outage() {
         sampled(3, &[(HOUR, Event::Unreachable { stalled_ms: 12_000 })]),
     ];
 
-    let election = Chronicle::of(journals.iter()).incidents.into_iter().find(Incident::is_outage).unwrap();
+    let election = chronicle(journals.iter()).incidents.into_iter().find(Incident::is_outage).unwrap();
     assert_eq!((election.from_ms, election.cause), (HOUR, Some(Cause::Gone(vec![ServerId(3)]))));
 }
 
 #[test]
 fn only_what_was_seen_of_a_server_itself_makes_it_the_cause() {
-    let cause = |journals: &[Journal]| Chronicle::of(journals.iter()).incidents.into_iter().find_map(|one| one.cause);
+    let cause = |journals: &[Journal]| chronicle(journals.iter()).incidents.into_iter().find_map(|one| one.cause);
     let (one, two, three) = (ServerId(1), ServerId(2), ServerId(3));
     let elects = || [(HOUR, stops(StandDown::LeaderSilent, 9000)), (HOUR + 200, serves(2, 2))];
     let unreachable = || Event::Unreachable { stalled_ms: 0 };

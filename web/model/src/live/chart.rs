@@ -215,7 +215,7 @@ mod tests {
         journal.witness.to_ms = 85_000;
         [(60_000, 500), (70_000, 0), (80_000, 500)].into_iter().for_each(|(at, n)| journal.load.add_writes(at, n));
 
-        let (t, chronicle) = (Texts::load(Lang::En), Chronicle::of([journal].iter()));
+        let (t, chronicle) = (Texts::load(Lang::En), Chronicle::of([journal].iter(), None));
         let chart = Past { t: &t, chronicle: &chronicle, span: 0..85_000, cursor: 65_000, now_ms: 85_000 }
             .chart(&|_| String::new());
         let totals: Vec<&str> = chart.series.iter().map(|series| series.totals[0].as_str()).collect();

@@ -2,6 +2,7 @@
 
 use super::lane::Lane;
 use std::time::Duration;
+use zebu_protocol::config::Ensemble;
 use zebu_protocol::effect::Effect;
 use zebu_protocol::id::Lsn;
 use zebu_protocol::input::Input;
@@ -18,6 +19,8 @@ pub(super) struct Journaling<'a> {
     pub lane: &'a mut Lane,
     pub logs: &'a mut Vec<IncidentLog>,
     pub sync_timer: SyncTimer,
+    /// The newest that any recording has had.
+    pub members: &'a mut Option<Ensemble>,
 }
 
 /// Finds slow syncs. A recording doesn't say what the disk took, and a server that is busy hears of a sync late. So only
@@ -70,6 +73,11 @@ impl Watcher for Journaling<'_> {
         self.lane.stepped(server, now, effects);
         let Some(log) = self.logs.last_mut() else { return };
         log.stepped(server, steady(now), effects);
+
+        let members = &server.peer().members().committed;
+        if self.members.as_ref().is_none_or(|known| known.version() < members.version()) {
+            *self.members = Some(members.clone());
+        }
 
         for effect in effects {
             if let Effect::Store { lsn, .. } = effect {

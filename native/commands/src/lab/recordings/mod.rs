@@ -49,10 +49,16 @@ impl Recordings {
     pub fn open(paths: &[PathBuf], filter: &Filter, at: Option<Instant>) -> Result<Recordings, ReplayError> {
         let (mut lanes, mut kept, mut logs, mut warnings) =
             (Vec::<Lane>::new(), Vec::new(), Vec::new(), BTreeMap::new());
+        let mut members = None;
         for path in paths {
             // One segment fills a capture, so the capture would drop the earlier ones too.
             let (mut lane, mut own_logs) = (Lane::new(filter.clone(), at, MAX_BYTES), Vec::new());
-            let mut journaling = Journaling { lane: &mut lane, logs: &mut own_logs, sync_timer: Default::default() };
+            let mut journaling = Journaling {
+                lane: &mut lane,
+                logs: &mut own_logs,
+                sync_timer: Default::default(),
+                members: &mut members,
+            };
             let mut problems = replay::watch(path, None, &mut journaling)?;
             lane.finish();
 
@@ -74,11 +80,12 @@ impl Recordings {
         let offset = |server| offsets.get(&server).copied().unwrap_or(0);
         let mut journals: Vec<_> = logs.iter().map(|log| log.journal().clone()).collect();
         journals.iter_mut().for_each(|journal| journal.shift(offset(journal.witness.server) / 1000));
+        let chronicle = Chronicle { is_seekable: true, ..Chronicle::of(journals.iter(), members.as_ref()) };
 
         let mut recordings = Recordings {
             paths: kept.into_iter().map(|(path, server)| (path, offset(server))).collect(),
             filter: filter.clone(),
-            annex: Annex::Incidents(Chronicle { is_seekable: true, ..Chronicle::of(journals.iter()) }.to_json().into()),
+            annex: Annex::Incidents(chronicle.to_json().into()),
             warnings,
             first_part: Bytes::new(),
             replaying: Arc::default(),

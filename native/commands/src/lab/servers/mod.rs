@@ -91,7 +91,7 @@ impl Servers {
         let remotes: Vec<_> = self.state.lock().remotes.values().cloned().collect();
         let journals: Vec<_> = remotes.iter().flat_map(|remote| remote.journals()).collect();
 
-        let mut chronicle = Chronicle::of(journals.iter());
+        let mut chronicle = Chronicle::of(journals.iter(), self.members().as_ref());
         chronicle.witnesses.retain(|witness| witness.from_ms < witness.to_ms);
         chronicle
     }

@@ -138,7 +138,7 @@ mod tests {
             let status = ServerStatus { role, zxid, connections: 0, sessions: None, latency, znodes: 0, version };
             sampled.add(&Some(Ok(status)), Some(uncommitted), second * 1000, false);
         }
-        Chronicle::of([sampled.journal].iter()).incidents
+        Chronicle::of([sampled.journal].iter(), None).incidents
     }
 
     #[test]
