@@ -97,7 +97,18 @@ impl Observations<'_> {
         if members.has_quorum(&serving.difference(failed).copied().collect()) {
             return BTreeSet::new();
         }
+
+        // If writes went on although a quorum still seemed to be gone, it was the lab that had lost some of these.
+        let seem_back = members.voters().filter(|voter| !self.stays_unreachable(*voter, incident)).collect();
+        if incident.to_ms.is_some() && !members.has_quorum(&seem_back) {
+            return BTreeSet::new();
+        }
         members.voters().filter(|voter| failed.contains(voter)).collect()
+    }
+
+    fn stays_unreachable(&self, server: ServerId, incident: &Incident) -> bool {
+        let last = self.around(incident, CAUSE_MS).iter().rfind(|entry| entry.server == server);
+        last.is_some_and(|entry| matches!(entry.event, Event::Unreachable { .. }))
     }
 
     fn serving_at(&self, at_ms: i64) -> BTreeSet<ServerId> {

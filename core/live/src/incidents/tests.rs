@@ -368,6 +368,9 @@ fn only_what_was_seen_of_a_server_itself_makes_it_the_cause() {
     let journals = [follower(1, [(HOUR, unreachable())]), follower(2, returns), follower(3, abandoned)];
     assert_eq!(cause(&journals), Some(Cause::Gone(vec![one, two])));
 
+    let hidden = [follower(1, [(HOUR, unreachable())]), follower(2, elects()), follower(3, [(HOUR, unreachable())])];
+    assert_eq!(cause(&hidden), Some(Cause::Gone(vec![three])), "server 2 was not elected without server 1");
+
     let restarted_before = [(HOUR - 15_000, Event::Started), (HOUR - 14_000, serves(3, 1))];
     let journals = [follower(1, restarted_before.into_iter().chain(elects())), follower(2, elects())];
     assert_eq!(cause(&journals), Some(Cause::Contact(three)));
