@@ -287,10 +287,13 @@ fn is_part_of(other: &Incident, election: &Incident, entries: &[Entry]) -> bool 
 fn may_have_caused(other: &Incident, election: &Incident) -> bool {
     let is_trouble = match other.kind {
         Kind::Lost(_) => other.to_ms.is_none_or(|to| to >= election.from_ms),
-        Kind::SlowSyncs { .. } | Kind::Reconfiguration { .. } => {
-            end(other).saturating_add(TOGETHER_MS) >= election.from_ms
-        }
-        Kind::Election { .. } | Kind::NoLeader | Kind::Started(_) | Kind::Stall | Kind::Expiry => false,
+        Kind::Reconfiguration { .. } => end(other).saturating_add(TOGETHER_MS) >= election.from_ms,
+        Kind::Election { .. }
+        | Kind::NoLeader
+        | Kind::Started(_)
+        | Kind::Stall
+        | Kind::Expiry
+        | Kind::SlowSyncs { .. } => false,
     };
     is_trouble && (election.from_ms.saturating_sub(CAUSE_MS)..election.first.at_ms).contains(&other.first.at_ms)
 }

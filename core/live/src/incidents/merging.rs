@@ -1,7 +1,7 @@
 //! Makes one incident of all that belongs to one event, such as a slow disk, the writes that wait for it, and the
 //! sessions that expire.
 
-use super::cause::Observations;
+use super::cause::{Cause, Observations};
 use super::{AFTERMATH_MS, CAUSE_MS, Entry, Event, Incident, Kind, MAX_SESSIONS, PAUSE_MS, Stall, TOGETHER_MS, Writes};
 use zebu_protocol::id::ServerId;
 
@@ -92,7 +92,9 @@ fn contains(whole: &Incident, part: &Incident) -> bool {
             begins_within(if whole.writes == Writes::Unknown { CAUSE_MS } else { 0 }, AFTERMATH_MS)
         }
         (Kind::SlowSyncs { server, .. }, Kind::Lost(lost)) => server == lost && overlaps,
-        (Kind::SlowSyncs { .. }, _) => stops_writes && overlaps,
+        (Kind::SlowSyncs { server, .. }, _) => {
+            overlaps && matches!(&whole.cause, Some(Cause::Disks(slow)) if slow.contains(server))
+        }
         // A server that stays away needs attention of its own.
         (Kind::Lost(_), _) => {
             let is_back = part.to_ms.is_some_and(|to_ms| to_ms <= whole.until_ms().saturating_add(TOGETHER_MS));

@@ -207,11 +207,11 @@ impl Chronicle {
         let seen = Observations { entries: &entries, witnesses: &chronicle.witnesses, members };
         stalls.sort_by_key(|(_, stall, _)| stall.from_ms);
         merging::add_stalls(&mut incidents, &stalls, &seen);
-
-        chronicle.incidents = newest(merging::merge(incidents));
-        for outage in chronicle.incidents.iter_mut().filter(|incident| incident.is_outage()) {
+        for outage in incidents.iter_mut().filter(|incident| incident.is_outage()) {
             outage.cause = seen.cause(outage);
         }
+
+        chronicle.incidents = newest(merging::merge(incidents));
         chronicle
     }
 }

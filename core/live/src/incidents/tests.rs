@@ -71,8 +71,8 @@ fn the_survivors_tell_one_election_with_its_sessions() {
 #[test]
 fn an_outage_does_not_begin_with_trouble_that_was_over() {
     let members = Event::Reconfigured { version: Zxid::new(Epoch(1), 5), voters: vec![], observers: vec![] };
-    for trouble in [Event::SlowSync { took_ms: 1900 }, members] {
-        let gone = stops(StandDown::LeaderGone, 0);
+    let gone = stops(StandDown::LeaderGone, 0);
+    for (trouble, shortly_after) in [(Event::SlowSync { took_ms: 1900 }, &gone), (members.clone(), &members)] {
         let first = |before_ms: i64| {
             let journals = [
                 follower(1, [(HOUR - before_ms, trouble.clone()), (HOUR, gone.clone()), (HOUR + 250, serves(2, 2))]),
@@ -80,7 +80,7 @@ fn an_outage_does_not_begin_with_trouble_that_was_over() {
             ];
             chronicle(journals.iter()).incidents.remove(0).first.event
         };
-        assert_eq!((first(10_000), first(500)), (gone.clone(), trouble.clone()));
+        assert_eq!((first(10_000), first(500)), (gone.clone(), shortly_after.clone()));
     }
 }
 
@@ -219,6 +219,14 @@ fn each_stall_has_its_own_cause() {
 
     let (gone, disk) = (Cause::Gone(vec![ServerId(1)]), Cause::Disks(vec![ServerId(3)]));
     assert_eq!(stalls(&[paused, leader]), [(5000, Some(gone)), (9000, Some(disk)), (6000, None)]);
+}
+
+#[test]
+fn a_slow_disk_that_is_not_the_cause_has_its_own_entry() {
+    let observer = follower(4, [-9000, 3000].map(|ms| (HOUR + ms, Event::SlowSync { took_ms: 1500 })));
+    let kinds = outline(&[observer, stalled(&[(0, 6000)])]).into_iter().map(|(kind, ..)| kind);
+    let slow = Kind::SlowSyncs { server: ServerId(4), longest_ms: 1500 };
+    assert_eq!(Vec::from_iter(kinds), [Kind::Stall, slow, elected(3, 1)]);
 }
 
 #[test]
