@@ -98,9 +98,9 @@ impl Observations<'_> {
             return BTreeSet::new();
         }
 
-        // If writes went on although a quorum still seemed to be gone, it was the lab that had lost some of these.
+        // If a leader was elected although a quorum still seemed to be gone, it was the lab that had lost some of these.
         let seem_back = members.voters().filter(|voter| !self.stays_unreachable(*voter, incident)).collect();
-        if incident.to_ms.is_some() && !members.has_quorum(&seem_back) {
+        if matches!(incident.kind, Kind::Election { .. }) && !members.has_quorum(&seem_back) {
             return BTreeSet::new();
         }
         members.voters().filter(|voter| failed.contains(voter)).collect()

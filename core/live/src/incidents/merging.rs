@@ -8,18 +8,19 @@ use zebu_protocol::id::ServerId;
 /// The most other entries that an incident names.
 const MAX_PARTS: usize = 8;
 
+/// If a leader is stopped during a stall, the lab has last seen that stall up to so many milliseconds earlier.
+const LAST_LOOK_MS: i64 = 1500;
+
 /// Adds the stalls, each with its leader and whether it goes on. One that ends in an election is the start of its outage.
 pub(super) fn add_stalls(incidents: &mut Vec<Incident>, stalls: &[(ServerId, Stall, bool)], seen: &Observations<'_>) {
     for &(server, Stall { from_ms, to_ms }, goes_on) in stalls {
         let (waited_ms, end) = (to_ms.saturating_sub(from_ms), (!goes_on).then_some(to_ms));
         let overlaps = |other: &&mut Incident| {
-            other.is_outage() && other.from_ms <= to_ms.saturating_add(TOGETHER_MS) && other.until_ms() >= from_ms
+            let is_known = other.is_outage() && other.writes != Writes::Unknown;
+            is_known && other.from_ms <= to_ms.saturating_add(TOGETHER_MS) && other.until_ms() >= from_ms
         };
-        if let Some(election) = incidents.iter_mut().find(overlaps) {
-            if election.writes == Writes::Failed && (from_ms..=to_ms).contains(&election.from_ms) {
-                election.least_ms = election.least_ms.map(|ms| ms.saturating_add(election.from_ms - from_ms));
-                election.from_ms = from_ms;
-            }
+        if let Some(outage) = incidents.iter_mut().find(overlaps) {
+            begin_with(outage, Stall { from_ms, to_ms });
             continue;
         }
 
@@ -48,6 +49,21 @@ pub(super) fn add_stalls(incidents: &mut Vec<Incident>, stalls: &[(ServerId, Sta
             None => incidents.push(stall),
         }
     }
+}
+
+/// An operator may stop the leader because writes wait. The outage has not begun with that.
+fn begin_with(outage: &mut Incident, Stall { from_ms, to_ms }: Stall) {
+    let runs_into_it = (from_ms..=to_ms.saturating_add(LAST_LOOK_MS)).contains(&outage.from_ms);
+    if !runs_into_it {
+        return;
+    }
+
+    // A write may have succeeded between the two.
+    let waited_ms = to_ms.min(outage.from_ms).saturating_sub(from_ms);
+    let is_unbroken = outage.from_ms <= to_ms;
+    outage.least_ms =
+        outage.least_ms.map(|ms| if is_unbroken { ms.saturating_add(waited_ms) } else { ms.max(waited_ms) });
+    outage.from_ms = from_ms;
 }
 
 /// Moves each incident that is a part of another one into that.

@@ -210,6 +210,23 @@ fn stalls_are_one_incident_with_the_slow_disk_and_the_sessions_of_that_time() {
 }
 
 #[test]
+fn a_leader_that_is_stopped_during_a_stall_is_not_its_cause() {
+    let stopped = Event::StoppedServing { leader: Some(ServerId(3)), why: None, stalled_ms: 0 };
+    let frozen = |id| follower(id, [(HOUR, Event::Unreachable { stalled_ms: 0 })]);
+    for (last_seen_ms, end) in [(7000, stopped), (6000, Event::Unreachable { stalled_ms: 0 })] {
+        let mut leader = stalled(&[(0, last_seen_ms)]);
+        leader.add(HOUR + 7000, end);
+        leader.witness.to_ms = HOUR + last_seen_ms;
+        let mut restarted = Journal::new(ServerId(3), HOUR + 7500, false);
+        restarted.add(HOUR + 7500, Event::Started);
+
+        let incidents = chronicle([frozen(1), frozen(2), leader, restarted].iter()).incidents;
+        let causes = Vec::from_iter(incidents.into_iter().filter_map(|one| Some((one.from_ms, one.cause?))));
+        assert_eq!(causes, [(HOUR, Cause::Gone(vec![ServerId(1), ServerId(2)]))]);
+    }
+}
+
+#[test]
 fn each_stall_has_its_own_cause() {
     let pauses = [(HOUR + 3000, Event::Unreachable { stalled_ms: 0 }), (HOUR + 5500, Event::Serving { leader: None })];
     let mut paused = follower(1, pauses);
