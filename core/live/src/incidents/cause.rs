@@ -72,19 +72,31 @@ impl Observations<'_> {
         gone.retain(|server, _| Some(*server) == leader || needed.contains(server));
         slow.retain(|server| Some(*server) == leader || needed.contains(server));
 
-        // Writes went on after a follower had gone earlier, and perhaps only the lab had lost it.
         let began_ms = incident.from_ms.saturating_sub(TOGETHER_MS);
-        let last = Vec::from_iter(gone.keys().copied().filter(|id| Some(*id) == leader || gone[id] >= began_ms));
-        if !last.is_empty() {
+        let (last, earlier): (Vec<ServerId>, Vec<ServerId>) =
+            gone.keys().partition(|id| Some(**id) == leader || gone[id] >= began_ms);
+
+        // Writes went on after a follower had gone earlier. But samples show late that a leader had lost its quorum then.
+        if !earlier.is_empty() && incident.first.is_sampled && self.had_lost_quorum(began_ms, !last.is_empty()) {
+            Some(Cause::Gone(earlier))
+        } else if !last.is_empty() {
             Some(Cause::Gone(last))
         } else if !slow.is_empty() {
             Some(Cause::Disks(slow.into_iter().collect()))
-        } else if !gone.is_empty() && incident.first.is_sampled {
-            // Samples show late that their leader has given up.
-            Some(Cause::Gone(gone.into_keys().collect()))
         } else {
             None
         }
+    }
+
+    /// Whether the voters that answered were no quorum. One that was never seen counts as down, unless there is another
+    /// explanation.
+    fn had_lost_quorum(&self, at_ms: i64, is_explained: bool) -> bool {
+        let before = self.between(i64::MIN, at_ms);
+        let answered = |voter: &ServerId| match before.iter().rfind(|entry| entry.server == *voter) {
+            Some(last) => !matches!(last.event, Event::Unreachable { .. }),
+            None => is_explained,
+        };
+        self.members.is_some_and(|members| !members.has_quorum(&members.voters().filter(answered).collect()))
     }
 
     /// The voters among these failed servers, if the others that served were no quorum.

@@ -28,6 +28,17 @@ fn follower(id: i64, events: impl IntoIterator<Item = (i64, Event)>) -> Journal 
     journal
 }
 
+/// The same, as the lab sees it from outside.
+fn sampled(id: i64, events: &[(i64, Event)]) -> Journal {
+    let mut journal = Journal::new(ServerId(id), 0, true);
+    journal.add(0, if id == 3 { serves(3, 1) } else { Event::Serving { leader: None } });
+    for (at_ms, event) in events {
+        journal.add(*at_ms, event.clone());
+        journal.entries.last_mut().unwrap().since_ms = Some(at_ms - 1000);
+    }
+    journal
+}
+
 /// Of the voters 1 to 3 and the observer 4.
 fn chronicle<'a>(journals: impl Iterator<Item = &'a Journal>) -> Chronicle {
     let members = Ensemble::parse("server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\nserver.4=d:1:2:observer");
@@ -338,15 +349,6 @@ fn an_outage_begins_with_the_leader_that_gives_up_even_if_its_followers_are_paus
 
 #[test]
 fn idle_time_before_the_crash_of_a_sampled_leader_is_no_outage() {
-    let sampled = |id, events: &[(i64, Event)]| {
-        let mut journal = Journal::new(ServerId(id), 0, true);
-        journal.add(0, if id == 3 { serves(3, 1) } else { Event::Serving { leader: None } });
-        for (at_ms, event) in events {
-            journal.add(*at_ms, event.clone());
-            journal.entries.last_mut().unwrap().since_ms = Some(at_ms - 1000);
-        }
-        journal
-    };
     let stopped = Event::StoppedServing { leader: None, why: None, stalled_ms: 12_000 };
     let journals = [
         sampled(1, &[(HOUR - 12_000, Event::Unreachable { stalled_ms: 0 })]),
@@ -356,6 +358,18 @@ fn idle_time_before_the_crash_of_a_sampled_leader_is_no_outage() {
 
     let election = chronicle(journals.iter()).incidents.into_iter().find(Incident::is_outage).unwrap();
     assert_eq!((election.from_ms, election.cause), (HOUR, Some(Cause::Gone(vec![ServerId(3)]))));
+}
+
+#[test]
+fn a_sampled_leader_is_not_the_cause_if_its_quorum_had_gone_before() {
+    let cause = |journals: &[Journal]| chronicle(journals.iter()).incidents.into_iter().find_map(|one| one.cause);
+    let gone = |at_ms| (HOUR + at_ms, Event::Unreachable { stalled_ms: 0 });
+    let one = sampled(1, &[gone(0), (HOUR + 17_000, Event::Serving { leader: None })]);
+    let two = sampled(2, &[gone(0), (HOUR + 17_000, serves(2, 2))]);
+    let leader = sampled(3, &[gone(6000)]);
+
+    assert_eq!(cause(&[one, two.clone(), leader.clone()]), Some(Cause::Gone(vec![ServerId(1), ServerId(2)])));
+    assert_eq!(cause(&[two, leader]), Some(Cause::Gone(vec![ServerId(3)])), "server 1 may have been working");
 }
 
 #[test]
