@@ -3,6 +3,7 @@
 //! A server is named only for what was seen of itself, since each side of a cut link reports the other as lost. That must
 //! also explain the harm: it was at the same time, and the server is the leader, or the others were no quorum.
 
+use super::grouping::leader_before;
 use super::{CAUSE_MS, Entry, Event, Incident, Kind, TOGETHER_MS, Witness, Writes};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -42,10 +43,7 @@ impl Observations<'_> {
             return None;
         }
 
-        let leader = self.between(i64::MIN, incident.from_ms).iter().rev().find_map(|entry| match entry.event {
-            Event::Serving { leader } => leader.map(|(leader, _)| leader),
-            _ => None,
-        });
+        let leader = leader_before(self.entries, incident.from_ms);
         if let Some(cause) = self.failed_servers(incident, leader) {
             return Some(cause);
         }

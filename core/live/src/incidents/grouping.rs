@@ -20,6 +20,15 @@ pub(super) fn incidents(entries: &[Entry]) -> Vec<Incident> {
     sweep.finish(entries)
 }
 
+/// The leader of the newest epoch before a time. One that was paused may have claimed an older epoch since.
+pub(super) fn leader_before(entries: &[Entry], at_ms: i64) -> Option<ServerId> {
+    let claims = entries.iter().take_while(|entry| entry.at_ms < at_ms).filter_map(|entry| match entry.event {
+        Event::Serving { leader } => leader,
+        _ => None,
+    });
+    claims.max_by_key(|(_, epoch)| *epoch).map(|(leader, _)| leader)
+}
+
 /// Goes through the entries in order of time.
 #[derive(Default)]
 struct Sweep<'a> {
@@ -263,11 +272,7 @@ fn is_part_of(other: &Incident, election: &Incident, entries: &[Entry]) -> bool 
         TOGETHER_MS
     });
 
-    let before = &entries[..entries.partition_point(|entry| entry.at_ms < election.first.at_ms)];
-    let old_leader = before.iter().rev().find_map(|entry| match entry.event {
-        Event::Serving { leader } => leader.map(|(leader, _)| leader),
-        _ => None,
-    });
+    let old_leader = leader_before(entries, election.first.at_ms);
     // A follower that was paused learns late that the leader is gone, so the outage may seem to begin long after that.
     let is_leader_gone = old_leader == Some(server)
         && other.until_ms() >= election.from_ms

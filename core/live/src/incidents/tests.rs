@@ -373,6 +373,20 @@ fn a_sampled_leader_is_not_the_cause_if_its_quorum_had_gone_before() {
 }
 
 #[test]
+fn a_leader_that_wakes_in_an_old_epoch_is_not_taken_for_the_leader_later() {
+    let follows = Event::Serving { leader: None };
+    let looks = Event::StoppedServing { leader: None, why: None, stalled_ms: 0 };
+    let wakes = [(1000, Event::Unreachable { stalled_ms: 0 }), (20_000, serves(3, 1)), (21_000, looks.clone())];
+    let journals = [
+        sampled(1, &[(HOUR, looks.clone()), (HOUR + 1000, serves(1, 3))]),
+        sampled(2, &[(11_000, looks.clone()), (12_000, serves(2, 2)), (HOUR, looks.clone())]),
+        sampled(3, &[&wakes[..], &[(22_000, follows.clone()), (HOUR, looks), (HOUR + 1000, follows)]].concat()),
+    ];
+    let newest = chronicle(journals.iter()).incidents.into_iter().find(Incident::is_outage).unwrap();
+    assert_eq!(newest.cause, Some(Cause::Contact(ServerId(2))));
+}
+
+#[test]
 fn only_what_was_seen_of_a_server_itself_makes_it_the_cause() {
     let cause = |journals: &[Journal]| chronicle(journals.iter()).incidents.into_iter().find_map(|one| one.cause);
     let (one, two, three) = (ServerId(1), ServerId(2), ServerId(3));
