@@ -193,7 +193,9 @@ impl<'a> Sweep<'a> {
         }
 
         if self.absence(server).is_none() {
-            self.others.push(Incident::beginning_with(Kind::Lost(server), entry));
+            // A server that stops answering has answered until then, however long its zxid has stood.
+            let from_ms = if matches!(entry.event, Event::Unreachable { .. }) { entry.at_ms } else { entry.began_ms() };
+            self.others.push(Incident { from_ms, ..Incident::beginning_with(Kind::Lost(server), entry) });
         }
     }
 

@@ -387,6 +387,12 @@ fn a_leader_that_wakes_in_an_old_epoch_is_not_taken_for_the_leader_later() {
 }
 
 #[test]
+fn a_server_has_answered_until_the_lab_lost_it() {
+    let journals = [sampled(1, &[(HOUR, Event::Unreachable { stalled_ms: 6000 })]), sampled(3, &[])];
+    assert_eq!(outline(&journals), [(Kind::Lost(ServerId(1)), HOUR, None, Writes::LeaderStayed)]);
+}
+
+#[test]
 fn only_what_was_seen_of_a_server_itself_makes_it_the_cause() {
     let cause = |journals: &[Journal]| chronicle(journals.iter()).incidents.into_iter().find_map(|one| one.cause);
     let (one, two, three) = (ServerId(1), ServerId(2), ServerId(3));
