@@ -37,14 +37,14 @@ pub(super) struct Observations<'a> {
 }
 
 impl Observations<'_> {
-    /// The cause of an outage or of one stall.
+    /// The cause of an outage or of one stall. An outage may already have that of the stall with which it began.
     pub fn cause(&self, incident: &Incident) -> Option<Cause> {
         if incident.writes == Writes::Unknown || !(incident.is_outage() || incident.kind == Kind::Stall) {
             return None;
         }
 
         let leader = leader_before(self.entries, incident.from_ms);
-        if let Some(cause) = self.failed_servers(incident, leader) {
+        if let Some(cause) = self.failed_servers(incident, leader).or_else(|| incident.cause.clone()) {
             return Some(cause);
         }
 

@@ -15,12 +15,21 @@ const LAST_LOOK_MS: i64 = 1500;
 pub(super) fn add_stalls(incidents: &mut Vec<Incident>, stalls: &[(ServerId, Stall, bool)], seen: &Observations<'_>) {
     for &(server, Stall { from_ms, to_ms }, goes_on) in stalls {
         let (waited_ms, end) = (to_ms.saturating_sub(from_ms), (!goes_on).then_some(to_ms));
+        let first = Entry { at_ms: from_ms, since_ms: None, server, is_sampled: false, event: Event::WritesWaited };
+        let mut stall = Incident {
+            to_ms: end,
+            writes: Writes::Waited,
+            least_ms: Some(waited_ms),
+            ..Incident::beginning_with(Kind::Stall, &first)
+        };
+        stall.cause = seen.cause(&stall);
+
         let overlaps = |other: &&mut Incident| {
             let is_known = other.is_outage() && other.writes != Writes::Unknown;
             is_known && other.from_ms <= to_ms.saturating_add(TOGETHER_MS) && other.until_ms() >= from_ms
         };
         if let Some(outage) = incidents.iter_mut().find(overlaps) {
-            begin_with(outage, Stall { from_ms, to_ms });
+            begin_with(outage, Stall { from_ms, to_ms }, stall.cause);
             continue;
         }
 
@@ -31,15 +40,6 @@ pub(super) fn add_stalls(incidents: &mut Vec<Incident>, stalls: &[(ServerId, Sta
         {
             continue;
         }
-
-        let first = Entry { at_ms: from_ms, since_ms: None, server, is_sampled: false, event: Event::WritesWaited };
-        let mut stall = Incident {
-            to_ms: end,
-            writes: Writes::Waited,
-            least_ms: Some(waited_ms),
-            ..Incident::beginning_with(Kind::Stall, &first)
-        };
-        stall.cause = seen.cause(&stall);
 
         let is_like = |other: &&mut Incident| {
             other.kind == Kind::Stall && other.cause == stall.cause && from_ms - other.until_ms() <= PAUSE_MS
@@ -52,7 +52,7 @@ pub(super) fn add_stalls(incidents: &mut Vec<Incident>, stalls: &[(ServerId, Sta
 }
 
 /// An operator may stop the leader because writes wait. The outage has not begun with that.
-fn begin_with(outage: &mut Incident, Stall { from_ms, to_ms }: Stall) {
+fn begin_with(outage: &mut Incident, Stall { from_ms, to_ms }: Stall, cause: Option<Cause>) {
     let runs_into_it = (from_ms..=to_ms.saturating_add(LAST_LOOK_MS)).contains(&outage.from_ms);
     if !runs_into_it {
         return;
@@ -64,6 +64,7 @@ fn begin_with(outage: &mut Incident, Stall { from_ms, to_ms }: Stall) {
     outage.least_ms =
         outage.least_ms.map(|ms| if is_unbroken { ms.saturating_add(waited_ms) } else { ms.max(waited_ms) });
     outage.from_ms = from_ms;
+    outage.cause = cause;
 }
 
 /// Moves each incident that is a part of another one into that.

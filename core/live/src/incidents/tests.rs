@@ -238,6 +238,17 @@ fn a_leader_that_is_stopped_during_a_stall_is_not_its_cause() {
 }
 
 #[test]
+fn an_outage_that_slow_disks_have_begun_and_prolonged_is_no_lost_contact() {
+    let (slow, gone) = (|| Event::SlowSync { took_ms: 3000 }, || stops(StandDown::LeaderGone, 0));
+    let of = |id| follower(id, [(HOUR + 2500, gone()), (HOUR + 3000, slow()), (HOUR + 12_000, serves(2, 2))]);
+    let mut leader = stalled(&[(0, 2500)]);
+    leader.witness.to_ms = HOUR + 2500;
+
+    let election = chronicle([of(1), of(2), leader].iter()).incidents.remove(0);
+    assert_eq!((election.least_ms, election.cause), (Some(12_000), Some(Cause::Disks(vec![ServerId(1), ServerId(2)]))));
+}
+
+#[test]
 fn each_stall_has_its_own_cause() {
     let pauses = [(HOUR + 3000, Event::Unreachable { stalled_ms: 0 }), (HOUR + 5500, Event::Serving { leader: None })];
     let mut paused = follower(1, pauses);
