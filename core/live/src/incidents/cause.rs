@@ -14,6 +14,9 @@ use zebu_protocol::protocol_event::StandDown;
 /// A server that still worked so many milliseconds into an outage has not caused it by going away.
 const STILL_THERE_MS: i64 = 1000;
 
+/// Two answers to samples are only so many milliseconds apart if one between them was lost.
+const NO_NEWS_MS: i64 = 4000;
+
 /// Why writes failed or waited.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -42,6 +45,9 @@ impl Observations<'_> {
         if incident.writes == Writes::Unknown || !(incident.is_outage() || incident.kind == Kind::Stall) {
             return None;
         }
+        if self.was_unseen(incident) {
+            return None;
+        }
 
         let leader = leader_before(self.entries, incident.from_ms);
         if let Some(cause) = self.failed_servers(incident, leader).or_else(|| incident.cause.clone()) {
@@ -57,6 +63,15 @@ impl Observations<'_> {
         } else {
             None
         }
+    }
+
+    /// Whether a sampled leader was elected while the lab had no news of it. The silent servers may have worked well.
+    fn was_unseen(&self, incident: &Incident) -> bool {
+        let (Kind::Election { leader, .. }, Some(to_ms)) = (&incident.kind, incident.to_ms) else { return false };
+        let is_late =
+            |entry: &Entry| entry.since_ms.is_some_and(|since_ms| to_ms.saturating_sub(since_ms) > NO_NEWS_MS);
+        let mut told = self.between(to_ms, to_ms.saturating_add(1)).iter();
+        told.any(|entry| entry.server == *leader && matches!(entry.event, Event::Serving { .. }) && is_late(entry))
     }
 
     fn failed_servers(&self, incident: &Incident, leader: Option<ServerId>) -> Option<Cause> {

@@ -58,7 +58,7 @@ impl Stall {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
     pub at_ms: i64,
-    /// For a sample, the time of the one before. The event was between the two.
+    /// For a sample, the time of the last one that had an answer. The event was between the two.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since_ms: Option<i64>,
     pub server: ServerId,

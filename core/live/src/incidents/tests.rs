@@ -379,7 +379,10 @@ fn a_sampled_leader_is_not_the_cause_if_its_quorum_had_gone_before() {
     let two = sampled(2, &[gone(0), (HOUR + 17_000, serves(2, 2))]);
     let leader = sampled(3, &[gone(6000)]);
 
-    assert_eq!(cause(&[one, two.clone(), leader.clone()]), Some(Cause::Gone(vec![ServerId(1), ServerId(2)])));
+    assert_eq!(cause(&[one.clone(), two.clone(), leader.clone()]), Some(Cause::Gone(vec![ServerId(1), ServerId(2)])));
+    let mut elected_unseen = two.clone();
+    elected_unseen.entries[2].since_ms = Some(HOUR - 1000);
+    assert_eq!(cause(&[one, elected_unseen, leader.clone()]), None, "only the lab may have lost them");
     assert_eq!(cause(&[two, leader]), Some(Cause::Gone(vec![ServerId(3)])), "server 1 may have been working");
 }
 

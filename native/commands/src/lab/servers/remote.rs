@@ -127,7 +127,7 @@ impl Remote {
     /// Its own journals, and that of the samples.
     pub(super) fn journals(&self) -> Vec<Journal> {
         let mut journals = self.journals.lock().all();
-        journals.push(self.sampled.lock().journal.clone());
+        journals.push(self.sampled.lock().beside(&journals));
         journals
     }
 

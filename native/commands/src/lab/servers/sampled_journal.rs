@@ -1,7 +1,8 @@
 //! The incidents of a server as the lab sees them from outside. It claims only what lies between two samples.
 
 use super::seen::{Asked, Seen, seen};
-use zebu_live::incidents::{Event, Journal, Stall};
+use std::collections::BTreeMap;
+use zebu_live::incidents::{Entry, Event, Journal, Stall};
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 
 /// After so many samples in a row with new commits, writes flow.
@@ -10,8 +11,15 @@ const FLOWING: u32 = 3;
 /// After a longer time without commits, the clients have probably stopped by themselves.
 const LONGEST_SILENCE_MS: i64 = 60_000;
 
+/// A server that goes on after a pause may note something this long before the last sample times out, by its own clock.
+const WAKING_MS: i64 = 1500;
+
 pub(super) struct SampledJournal {
-    pub journal: Journal,
+    journal: Journal,
+    /// The last sample that was answered. A refusal doesn't count, because it may come from a tunnel that has ended.
+    heard_ms: Option<i64>,
+    /// The last sample without an answer, by the time of the entry with which that silence began.
+    silent_until: BTreeMap<i64, i64>,
     /// What the last sample found, and when.
     last: Option<(Seen, i64)>,
     /// The epoch in which it led then.
@@ -37,12 +45,28 @@ impl SampledJournal {
         let journal = Journal::new(server, now_ms, true);
         SampledJournal {
             journal,
+            heard_ms: None,
+            silent_until: BTreeMap::new(),
             last: None,
             led: None,
             progress: None,
             least_uncommitted: None,
             waiting_since_ms: None,
         }
+    }
+
+    /// What was seen, without the silences in which the server ran on by its `own` journals. Only the lab had lost it then.
+    pub fn beside(&self, own: &[Journal]) -> Journal {
+        let is_refuted = |entry: &Entry| {
+            let Some(until_ms) = self.silent_until.get(&entry.at_ms) else { return false };
+            let silence = entry.at_ms..until_ms.saturating_sub(WAKING_MS);
+            let running = own.iter().filter(|process| process.witness.from_ms < entry.at_ms);
+            running.flat_map(|process| &process.entries).any(|noted| silence.contains(&noted.at_ms))
+        };
+
+        let mut journal = self.journal.clone();
+        journal.entries.retain(|entry| !is_refuted(entry));
+        journal
     }
 
     /// For how long writes have been waiting at this leader.
@@ -57,6 +81,7 @@ impl SampledJournal {
         let leads = status.filter(|status| status.role.leads()).map(|status| status.zxid.epoch());
 
         self.add_events(seen(asked), leads, at_ms, has_own);
+        self.add_answer(seen(asked), at_ms);
         let has_advanced = self.add_progress(status.map(|status| status.zxid).filter(|_| !has_own), at_ms);
         self.add_stall(uncommitted.filter(|_| leads.is_some() && !has_own), leads != self.led, has_advanced, at_ms);
         (self.last, self.led) = (Some((seen(asked), at_ms)), leads);
@@ -79,8 +104,21 @@ impl SampledJournal {
         };
         for event in events {
             self.journal.add(at_ms, event);
-            let since_ms = self.last.map(|(_, since_ms)| since_ms);
-            self.journal.entries.last_mut().into_iter().for_each(|entry| entry.since_ms = since_ms);
+            self.journal.entries.last_mut().into_iter().for_each(|entry| entry.since_ms = self.heard_ms);
+        }
+    }
+
+    fn add_answer(&mut self, seen: Seen, at_ms: i64) {
+        if !matches!(seen, Seen::Down | Seen::Silent) {
+            self.heard_ms = Some(at_ms);
+            return;
+        }
+
+        let is_new =
+            |entry: &&Entry| entry.since_ms == self.heard_ms && matches!(entry.event, Event::Unreachable { .. });
+        if let Some(began) = self.journal.entries.last().filter(is_new) {
+            self.silent_until.insert(began.at_ms, at_ms);
+            self.silent_until.retain(|began_ms, _| self.journal.entries.iter().any(|entry| entry.at_ms == *began_ms));
         }
     }
 
@@ -126,7 +164,8 @@ impl SampledJournal {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::server_status::{Latency, Role, ServerStatus};
+    use crate::client::server_status::{Latency, Role, ServerStatus, StatusError};
+    use zebu_client::client::ConnectError;
     use zebu_live::incidents::{Chronicle, Incident, Kind, Writes};
 
     /// One sample each second: the role, the epoch, the counter and the uncommitted proposals.
@@ -139,6 +178,56 @@ mod tests {
             sampled.add(&Some(Ok(status)), Some(uncommitted), second * 1000, false);
         }
         Chronicle::of([sampled.journal].iter(), None).incidents
+    }
+
+    /// A network that drops packets, and a tunnel that has ended.
+    const NO_ANSWERS: [fn() -> StatusError; 2] = [|| StatusError::Timeout, refusal];
+
+    fn refusal() -> StatusError {
+        let error = ConnectError::Unreachable("connection refused; is the server running?".into());
+        assert!(crate::client::is_refusal(&error));
+        StatusError::Connect(error)
+    }
+
+    /// A server that follows at first, is silent from second 2 to second 40, and then leads.
+    fn silent_for_a_while(error: fn() -> StatusError, has_own: bool) -> SampledJournal {
+        let status = |role, epoch| {
+            let (zxid, latency) = (Zxid::new(Epoch(epoch), 0), Latency { min: 0, average: 0.0, max: 0 });
+            let version = String::new();
+            Some(Ok(ServerStatus { role, zxid, connections: 0, sessions: None, latency, znodes: 0, version }))
+        };
+
+        let mut sampled = SampledJournal::new(ServerId(1), 0);
+        sampled.add(&status(Role::Follower, 1), None, 1000, has_own);
+        for second in 2..=40 {
+            sampled.add(&Some(Err(error())), None, second * 1000, has_own);
+        }
+        sampled.add(&status(Role::Leader, 2), None, 41_000, has_own);
+        sampled
+    }
+
+    #[test]
+    fn the_time_in_which_the_lab_saw_nothing_is_no_outage() {
+        for error in NO_ANSWERS {
+            let incidents = Chronicle::of([silent_for_a_while(error, false).journal].iter(), None).incidents;
+            let election = incidents.into_iter().find(Incident::is_outage).unwrap();
+            assert_eq!((election.least_ms, election.cause), (Some(0), None));
+        }
+    }
+
+    #[test]
+    fn a_silence_does_not_count_if_the_same_process_ran_on_in_it() {
+        for error in NO_ANSWERS {
+            let is_silent = |started_ms, noted_ms| {
+                let mut own = Journal::new(ServerId(1), started_ms, false);
+                own.add(noted_ms, Event::Serving { leader: None });
+                let seen = silent_for_a_while(error, true).beside(&[own]);
+                seen.entries.iter().any(|entry| matches!(entry.event, Event::Unreachable { .. }))
+            };
+            assert!(!is_silent(0, 12_000));
+            assert!(is_silent(0, 500) && is_silent(0, 39_900), "it may have been paused");
+            assert!(is_silent(30_000, 31_000), "its machine may have been restarted");
+        }
     }
 
     #[test]
