@@ -3,7 +3,7 @@
 //! A server is named only for what was seen of itself, since each side of a cut link reports the other as lost. That must
 //! also explain the harm: it was at the same time, and the server is the leader, or the others were no quorum.
 
-use super::grouping::leader_before;
+use super::leaders::leader_before;
 use super::{CAUSE_MS, Entry, Event, Incident, Kind, TOGETHER_MS, Witness, Writes};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,6 +1,7 @@
 //! Turns the entries of all servers into incidents. Several servers tell about the same event, and any of them may be
 //! missing.
 
+use super::leaders::{Leaders, leader_before};
 use super::{AFTERMATH_MS, CAUSE_MS, Entry, Event, Incident, Kind, MAX_SESSIONS, PAUSE_MS, TOGETHER_MS, Writes};
 use std::collections::{BTreeMap, BTreeSet};
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
@@ -15,18 +16,14 @@ pub(super) fn sort(entries: &mut [Entry]) {
 
 /// The incidents of sorted entries, in no order.
 pub(super) fn incidents(entries: &[Entry]) -> Vec<Incident> {
-    let mut sweep = Sweep::default();
-    entries.iter().for_each(|entry| sweep.take(entry));
+    let (mut sweep, mut leaders) = (Sweep::default(), Leaders::default());
+    for entry in entries {
+        if leaders.take(entry) {
+            sweep.forget_epochs();
+        }
+        sweep.take(entry);
+    }
     sweep.finish(entries)
-}
-
-/// The leader of the newest epoch before a time. One that was paused may have claimed an older epoch since.
-pub(super) fn leader_before(entries: &[Entry], at_ms: i64) -> Option<ServerId> {
-    let claims = entries.iter().take_while(|entry| entry.at_ms < at_ms).filter_map(|entry| match entry.event {
-        Event::Serving { leader } => leader,
-        _ => None,
-    });
-    claims.max_by_key(|(_, epoch)| *epoch).map(|(leader, _)| leader)
 }
 
 /// Goes through the entries in order of time.
@@ -80,6 +77,13 @@ impl<'a> Sweep<'a> {
             }
             Event::Reconfigured { .. } | Event::WritesWaited => {}
         }
+    }
+
+    /// Whatever epoch comes next is news.
+    fn forget_epochs(&mut self) {
+        self.epoch = Some(Epoch(0));
+        self.version = None;
+        self.leading.clear();
     }
 
     fn stops_serving(&mut self, entry: &Entry) {

@@ -3,6 +3,7 @@
 mod cause;
 mod grouping;
 mod journal;
+mod leaders;
 mod load;
 mod merging;
 #[cfg(test)]

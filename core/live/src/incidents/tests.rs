@@ -478,3 +478,30 @@ fn a_follower_that_was_stopped_before_the_lab_lost_all_servers_proves_no_outage(
     let journals = [follower(1, [stopped]), follower(2, blind()), follower(3, blind())];
     assert_eq!(outline(&journals)[0], (Kind::NoLeader, HOUR + 9000, None, Writes::Unknown));
 }
+
+#[test]
+fn elections_are_told_after_the_data_was_emptied_or_an_older_copy_was_put_back() {
+    for (newest, again) in [(1, 1), (5, 1), (5, 3), (5, 5)] {
+        let looks = Event::StoppedServing { leader: None, why: None, stalled_ms: 0 };
+        let anew = [(60_000, serves(3, newest)), (HOUR, looks.clone()), (HOUR + 5000, serves(3, again))];
+        let next = [(2 * HOUR, looks.clone()), (2 * HOUR + 1000, serves(1, again + 1))];
+        let dead = sampled(3, &[(2 * HOUR, Event::Unreachable { stalled_ms: 0 })]);
+
+        let told = vec![follower(1, next.clone()), follower(3, anew.clone()), dead.clone()];
+        let seen = vec![sampled(1, &next), sampled(3, &anew), dead];
+        for journals in [told, seen] {
+            let last = chronicle(journals.iter()).incidents.remove(0);
+            assert_eq!((last.kind, last.cause), (elected(1, again + 1), Some(Cause::Gone(vec![ServerId(3)]))));
+        }
+    }
+}
+
+#[test]
+fn the_epochs_in_the_journal_of_a_reused_machine_do_not_count_once_it_has_joined() {
+    let next = |id| [(HOUR, stops(StandDown::LeaderGone, 0)), (HOUR + 50, serves(id, 2))];
+    let reused = [(10_000, serves(2, 9)), (60_000, serves(3, 1))].into_iter().chain(next(2));
+    let dead = sampled(3, &[(HOUR, Event::Unreachable { stalled_ms: 0 })]);
+
+    let last = chronicle([follower(1, reused), follower(2, next(2)), dead].iter()).incidents.remove(0);
+    assert_eq!((last.kind, last.cause), (elected(2, 2), Some(Cause::Gone(vec![ServerId(3)]))));
+}
