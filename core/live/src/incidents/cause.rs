@@ -17,6 +17,9 @@ const STILL_THERE_MS: i64 = 1000;
 /// Two answers to samples are only so many milliseconds apart if one between them was lost.
 const NO_NEWS_MS: i64 = 4000;
 
+/// A server that is back may need so many milliseconds for the election.
+const RETURN_MS: i64 = 5000;
+
 /// Why writes failed or waited.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -51,7 +54,7 @@ impl Observations<'_> {
 
         let leader = leader_before(self.entries, incident.from_ms);
         if let Some(cause) = self.failed_servers(incident, leader).or_else(|| incident.cause.clone()) {
-            return Some(cause);
+            return self.as_far_as_it_lasted(cause, incident);
         }
 
         let has_stopped =
@@ -72,6 +75,24 @@ impl Observations<'_> {
             |entry: &Entry| entry.since_ms.is_some_and(|since_ms| to_ms.saturating_sub(since_ms) > NO_NEWS_MS);
         let mut told = self.between(to_ms, to_ms.saturating_add(1)).iter();
         told.any(|entry| entry.server == *leader && matches!(entry.event, Event::Serving { .. }) && is_late(entry))
+    }
+
+    /// If the outage went on long after a server was back, the absence of that one doesn't explain it.
+    fn as_far_as_it_lasted(&self, cause: Cause, incident: &Incident) -> Option<Cause> {
+        let Cause::Gone(mut servers) = cause else { return Some(cause) };
+
+        let half_ms = incident.to_ms.map_or(0, |to_ms| to_ms.saturating_sub(incident.from_ms) / 2);
+        let early_ms = self.end_ms(incident).saturating_sub(half_ms.max(RETURN_MS));
+        let early = self.between(incident.from_ms.saturating_sub(TOGETHER_MS), early_ms);
+        servers.retain(|server| !is_back(*server, early));
+
+        (!servers.is_empty()).then_some(Cause::Gone(servers))
+    }
+
+    /// The end of an incident, or of what is known about it.
+    fn end_ms(&self, incident: &Incident) -> i64 {
+        let witnessed = self.witnesses.iter().map(|one| one.to_ms);
+        incident.to_ms.or_else(|| witnessed.max()).unwrap_or(0)
     }
 
     fn failed_servers(&self, incident: &Incident, leader: Option<ServerId>) -> Option<Cause> {
@@ -182,8 +203,7 @@ impl Observations<'_> {
 
     /// The servers whose disks hung, or were busy with one write for half of the time.
     fn slow_disks(&self, incident: &Incident) -> BTreeSet<ServerId> {
-        let now_ms = self.witnesses.iter().map(|one| one.to_ms).max().unwrap_or(0);
-        let to_ms = incident.to_ms.unwrap_or(now_ms);
+        let to_ms = self.end_ms(incident);
         let half_ms = to_ms.saturating_sub(incident.from_ms) / 2;
 
         let is_long = |entry: &&Entry| {
@@ -223,6 +243,22 @@ impl Observations<'_> {
         let position = |at_ms: i64| self.entries.partition_point(|entry| entry.at_ms < at_ms);
         self.entries.get(position(from_ms)..position(to_ms)).unwrap_or_default()
     }
+}
+
+/// Whether a server was away in these entries, and runs at their end.
+fn is_back(server: ServerId, entries: &[Entry]) -> bool {
+    let (mut silent_since_ms, mut is_back) = (None, false);
+    for entry in entries.iter().filter(|entry| entry.server == server) {
+        // A process that ends may still note something after the sample has begun.
+        let is_later = |since_ms: i64| entry.is_sampled || entry.at_ms.saturating_sub(since_ms) > STILL_THERE_MS;
+
+        if matches!(entry.event, Event::Unreachable { .. }) {
+            (silent_since_ms, is_back) = (Some(entry.at_ms), false);
+        } else if entry.event == Event::Started || silent_since_ms.is_some_and(is_later) {
+            is_back = true;
+        }
+    }
+    is_back
 }
 
 fn has_stopped_for(entry: &Entry, reason: StandDown) -> bool {

@@ -505,3 +505,24 @@ fn the_epochs_in_the_journal_of_a_reused_machine_do_not_count_once_it_has_joined
     let last = chronicle([follower(1, reused), follower(2, next(2)), dead].iter()).incidents.remove(0);
     assert_eq!((last.kind, last.cause), (elected(2, 2), Some(Cause::Gone(vec![ServerId(3)]))));
 }
+
+#[test]
+fn a_server_that_was_soon_back_does_not_explain_a_long_outage() {
+    let cause = |back_ms: i64, elected_ms: Option<i64>| {
+        let mut restarted = Journal::new(ServerId(3), HOUR + back_ms, false);
+        restarted.add(HOUR + back_ms, Event::Started);
+        restarted.witness.to_ms = HOUR + 30_000;
+        let elected = elected_ms.map(|ms| (HOUR + ms, serves(2, 2)));
+        let two = follower(2, [(HOUR, stops(StandDown::LeaderGone, 0))].into_iter().chain(elected));
+
+        let incidents = chronicle([two, follower(3, []), restarted].iter()).incidents;
+        incidents.into_iter().find(Incident::is_outage).unwrap().cause
+    };
+
+    let gone = Some(Cause::Gone(vec![ServerId(3)]));
+    assert_eq!(
+        [cause(300, Some(4000)), cause(20_000, Some(29_000)), cause(28_000, None)],
+        [(); 3].map(|()| gone.clone())
+    );
+    assert_eq!([cause(1000, Some(19_000)), cause(20_000, None)], [None, None]);
+}

@@ -82,6 +82,9 @@ impl SampledJournal {
 
         self.add_events(seen(asked), leads, at_ms, has_own);
         self.add_answer(seen(asked), at_ms);
+        if seen(asked) == Seen::NoQuorum && !has_own {
+            self.journal.witness.to_ms = at_ms;
+        }
         let has_advanced = self.add_progress(status.map(|status| status.zxid).filter(|_| !has_own), at_ms);
         self.add_stall(uncommitted.filter(|_| leads.is_some() && !has_own), leads != self.led, has_advanced, at_ms);
         (self.last, self.led) = (Some((seen(asked), at_ms)), leads);
@@ -97,6 +100,8 @@ impl SampledJournal {
             (Seen::Down | Seen::Silent, Seen::Serving) if has_own => vec![Event::Serving { leader: None }],
             _ if has_own => vec![],
             (Seen::Serving, Seen::NoQuorum) => vec![stopped],
+            // Its silence no longer explains an outage.
+            (Seen::Down | Seen::Silent, Seen::NoQuorum) if !self.journal.entries.is_empty() => vec![stopped],
             // The whole election was between two samples.
             (Seen::Serving, Seen::Serving) if leads.is_some() && leads != self.led => vec![stopped, serving],
             (before, Seen::Serving) if before != Seen::Serving => vec![serving],
