@@ -53,8 +53,13 @@ impl Observations<'_> {
         }
 
         let leader = leader_before(self.entries, incident.from_ms);
-        if let Some(cause) = self.failed_servers(incident, leader).or_else(|| incident.cause.clone()) {
-            return self.as_far_as_it_lasted(cause, incident);
+        let has_lasted = |cause: &Cause| match cause {
+            Cause::Gone(servers) => !servers.iter().any(|server| self.was_soon_back(*server, incident)),
+            Cause::Disks(_) | Cause::Reconfiguration | Cause::Contact(_) => true,
+        };
+        if let Some(cause) = self.failed_servers(incident, leader).or_else(|| incident.cause.clone().filter(has_lasted))
+        {
+            return Some(cause);
         }
 
         let has_stopped =
@@ -62,7 +67,7 @@ impl Observations<'_> {
         if has_stopped(StandDown::Reconfigured) {
             Some(Cause::Reconfiguration)
         } else if incident.is_outage() && !has_stopped(StandDown::CounterUsedUp) {
-            leader.map(Cause::Contact)
+            leader.filter(|leader| !self.was_soon_back(*leader, incident)).map(Cause::Contact)
         } else {
             None
         }
@@ -77,16 +82,12 @@ impl Observations<'_> {
         told.any(|entry| entry.server == *leader && matches!(entry.event, Event::Serving { .. }) && is_late(entry))
     }
 
-    /// If the outage went on long after a server was back, the absence of that one doesn't explain it.
-    fn as_far_as_it_lasted(&self, cause: Cause, incident: &Incident) -> Option<Cause> {
-        let Cause::Gone(mut servers) = cause else { return Some(cause) };
-
+    /// Whether a server was away, and the outage went on long after its return. Its absence doesn't explain that.
+    fn was_soon_back(&self, server: ServerId, incident: &Incident) -> bool {
         let half_ms = incident.to_ms.map_or(0, |to_ms| to_ms.saturating_sub(incident.from_ms) / 2);
         let early_ms = self.end_ms(incident).saturating_sub(half_ms.max(RETURN_MS));
-        let early = self.between(incident.from_ms.saturating_sub(TOGETHER_MS), early_ms);
-        servers.retain(|server| !is_back(*server, early));
 
-        (!servers.is_empty()).then_some(Cause::Gone(servers))
+        is_back(server, self.between(incident.from_ms.saturating_sub(TOGETHER_MS), early_ms))
     }
 
     /// The end of an incident, or of what is known about it.
@@ -100,6 +101,7 @@ impl Observations<'_> {
         if let Some(leader) = leader.filter(|leader| self.has_ended(*leader, incident)) {
             gone.insert(leader, incident.from_ms);
         }
+        gone.retain(|server, _| !self.was_soon_back(*server, incident));
 
         let failed: BTreeSet<ServerId> = gone.keys().chain(&slow).copied().collect();
         let needed = self.needed(&failed, incident);

@@ -526,3 +526,15 @@ fn a_server_that_was_soon_back_does_not_explain_a_long_outage() {
     );
     assert_eq!([cause(1000, Some(19_000)), cause(20_000, None)], [None, None]);
 }
+
+#[test]
+fn a_hung_disk_is_the_cause_although_the_leader_was_restarted_meanwhile() {
+    let mut restarted = Journal::new(ServerId(3), HOUR + 300, false);
+    restarted.add(HOUR + 300, Event::Started);
+    let hung = Event::SlowSync { took_ms: 20_000 };
+    let two =
+        follower(2, [(HOUR, stops(StandDown::LeaderGone, 0)), (HOUR + 20_000, hung), (HOUR + 20_100, serves(2, 2))]);
+
+    let last = chronicle([two, follower(3, []), restarted].iter()).incidents.remove(0);
+    assert_eq!((last.kind, last.cause), (elected(2, 2), Some(Cause::Disks(vec![ServerId(2)]))));
+}
