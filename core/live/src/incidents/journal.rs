@@ -162,13 +162,18 @@ impl Journal {
 
     /// Converts its times to a clock that is so many milliseconds ahead.
     pub fn shift(&mut self, ms: i64) {
-        let times = self.entries.iter_mut().flat_map(|entry| entry.since_ms.iter_mut().chain([&mut entry.at_ms]));
-        let times = times.chain(self.stalls.iter_mut().flat_map(|stall| [&mut stall.from_ms, &mut stall.to_ms]));
-        let times = times.chain(self.terms.iter_mut().flat_map(|(from_ms, to_ms)| [from_ms, to_ms]));
-        for time in times.chain([&mut self.witness.from_ms, &mut self.witness.to_ms]) {
+        for time in self.times_mut() {
             *time = time.saturating_add(ms);
         }
         self.load.shift(ms);
+    }
+
+    /// All its times, except those of the load.
+    pub fn times_mut(&mut self) -> impl Iterator<Item = &mut i64> {
+        let times = self.entries.iter_mut().flat_map(|entry| entry.since_ms.iter_mut().chain([&mut entry.at_ms]));
+        let times = times.chain(self.stalls.iter_mut().flat_map(|stall| [&mut stall.from_ms, &mut stall.to_ms]));
+        let times = times.chain(self.terms.iter_mut().flat_map(|(from_ms, to_ms)| [from_ms, to_ms]));
+        times.chain([&mut self.witness.from_ms, &mut self.witness.to_ms])
     }
 }
 

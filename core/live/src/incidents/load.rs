@@ -57,7 +57,8 @@ impl Load {
         Load { from_ms: self.from_ms + skipped * Load::PERIOD_MS, periods: self.periods[skipped as usize..].to_vec() }
     }
 
-    pub(super) fn shift(&mut self, ms: i64) {
+    /// Converts its times to a clock that is so many milliseconds ahead.
+    pub fn shift(&mut self, ms: i64) {
         let periods = ms.saturating_add(Load::PERIOD_MS / 2).div_euclid(Load::PERIOD_MS);
         self.from_ms = self.from_ms.saturating_add(periods.saturating_mul(Load::PERIOD_MS));
     }

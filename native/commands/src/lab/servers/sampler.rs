@@ -81,7 +81,7 @@ async fn update_journals(remote: &Remote, asked: &Asked, uncommitted: Option<i64
     if remote.is_apache() {
         remote.facts.lock().has_live_commands = Some(false);
     } else if let Some(admin) = remote.admin().filter(|_| is_answering) {
-        let query = remote.journals.lock().query();
+        let (query, asked_ms) = (remote.journals.lock().query(), wall_millis());
         let answer = admin.ask(&format!("incidents?{query}"), TIMEOUT).await;
         // One late answer doesn't make it another kind of server.
         if !matches!(answer, Err(AdminError::Timeout)) {
@@ -90,7 +90,7 @@ async fn update_journals(remote: &Remote, asked: &Asked, uncommitted: Option<i64
             // Without a quorum, a server doesn't tell its version.
             facts.is_apache = !matches!(asked, Some(Ok(_))) && matches!(answer, Err(AdminError::UnknownCommand));
         }
-        answer.into_iter().for_each(|journal| remote.journals.lock().add(journal, wall_millis()));
+        answer.into_iter().for_each(|journal| remote.journals.lock().add(journal, asked_ms..=wall_millis()));
     }
 
     let has_own = remote.has_live_commands();
