@@ -31,9 +31,20 @@ pub struct Lock {
     /// The numbers of all that hold it, and of all that wait.
     pub holding: usize,
     pub waiting: usize,
-    /// The names only look like those of a lock, or are of several recipes. All contenders are listed as waiting then.
+    /// The names only look like those of a lock, or are of several recipes, or a persistent znode has such a name. All
+    /// contenders are listed as waiting then.
     #[serde(default)]
     pub is_uncertain: bool,
+}
+
+impl Lock {
+    /// Takes note of a persistent child. Recipes go by names, so a copy of a contender's znode blocks all others for good.
+    pub fn note_persistent(&mut self, path: &str) {
+        if Entry::new((SessionId(0), path)).is_some_and(|entry| entry.recipe.is_some()) {
+            self.contenders.iter_mut().for_each(|contender| contender.holds = false);
+            (self.holding, self.waiting, self.is_uncertain) = (0, self.holding + self.waiting, true);
+        }
+    }
 }
 
 /// A client that has a lock or waits for it.

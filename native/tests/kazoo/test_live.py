@@ -403,6 +403,15 @@ class SessionsAndLocks(LiveTest):
         ask = self.lab()
         self.assertCountEqual(ask("tree", open="/app")["held"] + ask("tree", open="/pool")["held"], paths[:2])
 
+    def test_nobody_is_said_to_hold_a_lock_that_a_persistent_copy_blocks(self):
+        client = self.begin(size=1).client()
+        for path, is_ephemeral in (("/blocked", False), ("/blocked", True), ("/free", True)):
+            client.create(f"{path}/{'a' * 32}__lock__", ephemeral=is_ephemeral, sequence=True, makepath=True)
+        client.create("/free/settings")
+
+        locks = self.lab()("applications")["locks"]["Ok"]["locks"]
+        self.assertEqual({lock["path"]: lock["holding"] for lock in locks}, {"/blocked": 0, "/free": 1})
+
     def test_a_lock_has_its_age(self):
         self.begin(size=1).client().Lock("/locks").acquire()
         ask = self.lab()

@@ -1,5 +1,6 @@
 //! Finds the locks of an ensemble, and its busiest clients and paths.
 
+use super::reader::Reader;
 use super::{Questions, listable, together};
 use crate::lab::servers::Remote;
 use parking_lot::Mutex;
@@ -8,7 +9,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use zebu_live::applications::{Activity, Applications, Busy, HostSessions, Rate};
 use zebu_live::client::Client;
-use zebu_live::locks::{self, Contender, Locks};
+use zebu_live::locks::{self, Contender, Lock, Locks, MAX_CONTENDERS};
 use zebu_live::unknown::{Gathered, Known, Unknown};
 use zebu_protocol::id::{ServerId, SessionId};
 use zebu_server::support::clock::wall_millis;
@@ -94,6 +95,7 @@ impl Questions {
         let shown = ephemerals.iter().map(|(owner, path)| (*owner, path.as_str())).filter(|(_, path)| self.shows(path));
         let mut locks =
             listable::locks(&self.reader(None)?, &self.servers.access.filter.path, locks::find(shown)).await?;
+        locks.locks = self.with_persistent_children(locks.locks).await?;
 
         let mut contenders: Vec<&mut Contender> =
             locks.locks.iter_mut().flat_map(|lock| &mut lock.contenders).collect();
@@ -105,6 +107,13 @@ impl Questions {
         contenders.truncate(MAX_NAMES);
         self.add_details(contenders).await;
         Ok(locks)
+    }
+
+    /// The list of ephemeral znodes lacks those that a tool has copied from another ensemble.
+    async fn with_persistent_children(&self, locks: Vec<Lock>) -> Known<Vec<Lock>> {
+        let reader = self.reader(None)?;
+        let checked = together(locks.into_iter().map(|lock| note_persistent_children(reader.clone(), lock))).await;
+        checked.into_iter().collect()
     }
 
     /// A contender whose znode can't be read stays without a name and an age.
@@ -192,6 +201,19 @@ impl Questions {
         });
         Ok(Some(rates.collect()))
     }
+}
+
+async fn note_persistent_children(reader: Reader, mut lock: Lock) -> Known<Lock> {
+    let parent = reader.listing(&lock.path, 0, 0, 0).await?.znode;
+    if parent.is_none_or(|parent| usize::try_from(parent.stat.num_children) == Ok(lock.holding + lock.waiting)) {
+        return Ok(lock);
+    }
+
+    let first = reader.listing(&lock.path, 0, MAX_CONTENDERS, 0).await?.children;
+    for child in first.iter().filter(|child| child.data.is_some() && child.stat.ephemeral_owner == 0) {
+        lock.note_persistent(&child.path);
+    }
+    Ok(lock)
 }
 
 fn per_second<T>(counts: Vec<Busy<T>>, counted: Duration) -> Vec<Rate<T>> {
