@@ -46,7 +46,7 @@ pub fn headline(t: &Texts, health: &Health) -> (Tone, String) {
     };
 
     let (tone, spare) = match (health.spare, health.spare_at_most) {
-        (_, None) if health.writes == WriteState::Unknown => return (tone, writes),
+        (_, None | Some(0)) if health.writes == WriteState::Unknown => return (tone, writes),
         (_, None | Some(0)) => (if tone == Tone::Good { Tone::Weak } else { tone }, t.t(Key::HealthSpareNone)),
         (Some(sure @ 1..), Some(most)) if sure < most => (tone, t.fill(Key::HealthSpareAtLeast, &[("n", &sure)])),
         (Some(sure @ 1..), Some(_)) => (tone, t.fill(Key::HealthSpare, &[("n", &sure)])),
@@ -254,6 +254,7 @@ mod tests {
             headline(&Texts::load(Lang::En), &Health { writes, spare, spare_at_most, servers: Vec::new() })
         };
         for (found, tone, ending) in [
+            (said(WriteState::Unknown, None, Some(0)), Tone::Unknown, "whether writes succeed."),
             (said(WriteState::Succeed, Some(2), Some(2)), Tone::Good, "survives 2 more failures."),
             (said(WriteState::Succeed, Some(1), Some(4)), Tone::Good, "survives at least 1 more failure."),
             (said(WriteState::Ready, Some(0), Some(0)), Tone::Weak, "One more failure can stop them."),
