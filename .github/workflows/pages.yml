@@ -32,9 +32,9 @@ jobs:
       - run: cargo xtask lab
       # The file that opens without a web server, for download.
       - run: cp zebu-lab.html dist/
-      - uses: actions/configure-pages@v5
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/configure-pages@v6
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: dist
       - id: deployment
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5
