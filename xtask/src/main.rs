@@ -56,6 +56,8 @@ enum Command {
     },
     /// Build an archive and a Debian package with the program, its manual pages and a systemd unit; or the crates.
     Package(package::Args),
+    /// Upload the crates that `package --crates` has packed to crates.io. It continues where an earlier run has ended.
+    Publish,
     /// Print the licences of the libraries in the program and the lab.
     Licenses,
     /// Regenerate the lab's Chinese fonts. Run this when a test reports missing characters.
@@ -90,6 +92,7 @@ fn main() -> ExitCode {
             packages.iter().for_each(|path| say!("{}", path.display()));
             ExitCode::SUCCESS
         }),
+        Command::Publish => crates::publish::run().map(|()| ExitCode::SUCCESS),
         Command::Licenses => third_party::licences(&progress::ProgressLine::hidden()).map(|text| {
             say!("{text}");
             ExitCode::SUCCESS

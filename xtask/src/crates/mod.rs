@@ -3,11 +3,16 @@
 //! A crate can only contain files of its own folder, and the built lab is not in git. So the crates are packed from a
 //! copy of the repository that has these files in their folders.
 
+mod page;
+pub mod publish;
+
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use serde_json::Value;
 
 use crate::progress::ProgressLine;
 use crate::workspace::{self, cargo, empty, read_text, root, target, walk};
@@ -19,8 +24,7 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
 const MAX_CRATE_BYTES: u64 = 10 << 20;
 
 /// What is copied into crates: the beginning of a path, and the folder that it is put below.
-const BUNDLED: [(&str, &str); 9] = [
-    ("README.md", "native"),
+const BUNDLED: [(&str, &str); 8] = [
     ("dist/", "native/bundled"),
     ("static/scenarios/", "native/bundled"),
     ("static/texts/en/scenario-file.json", "native/bundled"),
@@ -31,6 +35,21 @@ const BUNDLED: [(&str, &str); 9] = [
     ("static/texts/", "web/model"),
 ];
 
+/// A crate of the workspace that is published.
+#[derive(Debug)]
+struct Crate {
+    name: String,
+    description: String,
+    folder: PathBuf,
+    /// The crates that have to be in the registry before it.
+    needs: Vec<String>,
+}
+
+/// The copy of the repository from which the crates are packed and published.
+fn source() -> PathBuf {
+    target().join("crates/source")
+}
+
 /// Packs the crates, with the lab that is in `dist/`. Returns their paths.
 ///
 /// # Errors
@@ -38,8 +57,13 @@ const BUNDLED: [(&str, &str); 9] = [
 pub fn build(progress: &ProgressLine) -> Result<Vec<PathBuf>> {
     setup::git_clone()?;
     let out = empty(&target().join("crates"))?;
-    let source = out.join("source");
+    let source = source();
     copy_source(&source)?;
+
+    let repository = repository(progress)?;
+    for one in published(&source, progress)? {
+        page::write(&one, repository.as_deref())?;
+    }
 
     let mut package = cargo();
     package.current_dir(&source).env("CARGO_TARGET_DIR", &out);
@@ -55,6 +79,42 @@ pub fn build(progress: &ProgressLine) -> Result<Vec<PathBuf>> {
         ensure!(bytes <= MAX_CRATE_BYTES, "{} has {bytes} bytes; crates.io takes {MAX_CRATE_BYTES}", file.display());
     }
     Ok(crates)
+}
+
+fn published(workspace: &Path, progress: &ProgressLine) -> Result<Vec<Crate>> {
+    let mut command = cargo();
+    command.current_dir(workspace).args(["metadata", "--format-version", "1", "--no-deps", "--quiet"]);
+    let output = run::require_success(&mut command, progress, COMMAND_TIMEOUT)?;
+
+    // There may be warnings before it.
+    let json = output.lines().find(|line| line.starts_with('{')).context("`cargo metadata` printed no JSON")?;
+    let metadata: Value = serde_json::from_str(json).context("`cargo metadata` printed invalid JSON")?;
+    let packages = metadata["packages"].as_array().context("`cargo metadata` lists no packages")?;
+    Ok(packages.iter().filter(|package| package["publish"].is_null()).map(Crate::from).collect())
+}
+
+impl From<&Value> for Crate {
+    fn from(package: &Value) -> Crate {
+        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+
+        // Cargo leaves out a dependency of the tests that has only a path.
+        let dependencies = package["dependencies"].as_array().into_iter().flatten();
+        let own = dependencies.filter(|dependency| dependency["path"].is_string() && dependency["req"] != "*");
+        Crate {
+            name: text(&package["name"]),
+            description: text(&package["description"]),
+            folder: PathBuf::from(text(&package["manifest_path"])).with_file_name(""),
+            needs: own.map(|dependency| text(&dependency["name"])).collect(),
+        }
+    }
+}
+
+/// The web address of the repository that this one was cloned from.
+fn repository(progress: &ProgressLine) -> Result<Option<String>> {
+    let mut git = Command::new("git");
+    git.current_dir(root()).args(["remote", "get-url", "origin"]);
+    let origin = run::capture(&mut git, progress, COMMAND_TIMEOUT)?;
+    Ok(page::web_address(origin.output.trim()))
 }
 
 fn copy_source(source: &Path) -> Result<()> {
