@@ -1,4 +1,4 @@
-//! The format of the event stream: what real servers report about their work. `docs/formats.md` describes it.
+//! The format of the event stream: what real servers report about their work. `core/stream/src/README.md` describes it.
 //!
 //! It is below the simulator, so that a server is built without that. Use it through `zebu_core::stream`.
 #![no_std]

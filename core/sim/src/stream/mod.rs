@@ -6,7 +6,7 @@
 //! server 3 ─ steps ─┘
 //! ```
 //!
-//! A server's stream and a capture have the same format, which `docs/formats.md` describes.
+//! A server's stream and a capture have the same format, which `core/stream/src/README.md` describes.
 
 mod links;
 mod mirror;
