@@ -67,7 +67,7 @@ pub(super) fn disk(Measured { dir, disk, outlook }: &Measured, volumes: &Volumes
     if let Ok(replaced @ 1..) = replaced_files::size(dir).map(|bytes| bytes >> 20) {
         remedies.push(format!("remove {replaced} MiB of replaced data with `zebu purge --replaced ZOO_CFG`"));
     }
-    if volumes.purges && disk.snapshot > disk.reserve && outlook.restriction < Some(Restriction::AllWrites) {
+    if disk.snapshot > disk.reserve && outlook.restriction < Some(Restriction::AllWrites) {
         remedies.push(DELETE.into());
     }
 
