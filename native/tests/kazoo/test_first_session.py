@@ -84,7 +84,7 @@ class FirstSession(unittest.TestCase):
             print(f"{localised(command)}\necho done", file=shell.stdin, flush=True)
             self.expect([*shown, "done"], printed)
 
-        self.assertIn("epoch 2", "".join(demo.lines))
+        wait_for("the demo reports the new leader", lambda: "epoch 2" in "".join(demo.lines))
         with urllib.request.urlopen(f"http://127.0.0.1:{demo.http}/", timeout=PATIENCE) as lab:
             self.assertEqual(lab.status, 200)
 
