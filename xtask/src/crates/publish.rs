@@ -104,9 +104,10 @@ mod tests {
     use std::cell::Cell;
 
     #[test]
-    fn all_crates_pass_the_limit_with_the_program_last() {
+    fn all_crates_pass_the_limit_after_those_that_they_need() {
         let names = in_order(published(root(), &ProgressLine::hidden()).unwrap()).unwrap();
-        assert_eq!((names.first().unwrap().as_str(), names.last().unwrap().as_str()), ("zebu-protocol", "zebu"));
+        let place = |name| names.iter().position(|other| other == name).unwrap();
+        assert!(["zebu-protocol", "zebu-server", "zebu-commands", "zebu"].map(place).is_sorted(), "{names:?}");
 
         let (tokens, mut pauses) = (Cell::new(5_u32), 0);
         for _ in &names {
