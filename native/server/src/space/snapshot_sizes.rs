@@ -205,7 +205,11 @@ mod tests {
         let (path, mut sizes) = (dir.path().join("snapshot"), SnapshotSizes::new(Compression::Snappy));
         sizes.next(None, 400);
 
-        std::fs::write(&path, [0; 50]).unwrap();
-        assert_eq!(sizes.next(Some((path, Compression::Snappy)), 100_000), 50);
+        // The thread that reads the file may be quick, so it has to find the same.
+        let mut out = Compressor::new(File::create(&path).unwrap(), Compression::Snappy).unwrap();
+        out.write_all(&vec![7; 100_000]).unwrap();
+        let on_disk = out.finish().unwrap().metadata().unwrap().len();
+
+        assert_eq!(sizes.next(Some((path, Compression::Snappy)), 100_000), on_disk);
     }
 }
