@@ -91,6 +91,32 @@ class OneContainer(ContainerTest):
         (data / "version-2/zebu.server").unlink()
         self.expect_refusal("volume at /datalog")
 
+    def run_command(self, *arguments):
+        serve = self.server.program
+        self.server.program = [serve[0], *arguments]
+        self.server.log.write_text("")
+        self.server.start()
+        self.assertEqual(self.server.exit_code(), 0, self.server.log.read_text())
+        self.server.program = serve
+
+    def test_commands_use_the_directories_of_the_server(self):
+        config, backup = "/etc/zebu/zoo.cfg", "/logs/monday.snapshot"
+        self.server.mount("/logs")
+        for paths in (["/var/lib/zebu"], ["/data"], ["/data", "/datalog"]):
+            volumes = [self.server.mount(path) for path in paths]
+            self.run_once("create", "/kept")
+            for command in (["data", "verify"], ["log", "dump"], ["purge"], ["backup", backup, "--from"]):
+                self.run_command(*command, config)
+
+            for volume in volumes:
+                shutil.rmtree(volume / "version-2")
+            self.run_command("restore", backup, config)
+            self.run_once("get", "/kept")
+
+            (self.server.volumes["/logs"] / "monday.snapshot").unlink()
+            for path in paths:
+                shutil.rmtree(self.server.volumes.pop(path))
+
     def test_variables_apply_at_each_start(self):
         config = self.server.mount("/conf") / "zoo.cfg"
         self.server.environment = {"ZOO_STANDALONE_ENABLED": "false", "ZOO_4LW_COMMANDS_WHITELIST": "*"}
