@@ -128,6 +128,15 @@ class OneContainer(ContainerTest):
         wanted = {"admin.checkEveryAcl=true", "4lw.commands.whitelist=*", "tickTime=900", "standaloneEnabled=false"}
         self.assertLessEqual(wanted, set(config.read_text().splitlines()))
 
+    def test_java_settings_replace_the_defaults_of_the_image_but_not_variables(self):
+        flags = {"JVMFLAGS": "-Xmx1g -Dzookeeper.4lw.commands.whitelist=srvr,ruok,envi"}
+        for variables, is_allowed in ((flags, True), (flags | {"ZOO_4LW_COMMANDS_WHITELIST": "srvr,ruok"}, False)):
+            self.server.environment = variables
+            self.server.start()
+            self.ensemble.all_serve()
+            self.assertEqual("Environment:" in self.server.four_letters("envi"), is_allowed)
+            self.assertEqual(self.server.stop(), 0)
+
     def test_a_mounted_configuration_is_used(self):
         for port, path in ((2200, "/conf/zoo.cfg"), (2201, "/etc/zebu/zoo.cfg")):
             self.server.client_port = port
