@@ -13,11 +13,16 @@ groups:
           summary: >-
             {{ $labels.instance }} can't be reached. Check that it runs, and read its log.
       # Apache's server has no quorum_size while it looks for a leader, and no znode_count either.
+      # Former members don't count if the job has a standalone server now. Only Zebu has disk_total_bytes, and Apache's
+      # standalone server never looks for a leader.
       - alert: ZooKeeperNoLeader
         expr: |
-          max by (job) (max_over_time(quorum_size{job=~"(zebu|zookeeper).*"}[1d])
+          max by (job) (quorum_size{job=~"(zebu|zookeeper).*"}
               or ((looking_count_total{job=~"(zebu|zookeeper).*"} or looking_count{job=~"(zebu|zookeeper).*"}) > 0
-                unless znode_count))
+                unless znode_count)
+              or (max_over_time(quorum_size{job=~"(zebu|zookeeper).*"}[1d])
+                unless on (job) (disk_total_bytes unless on (job, instance) quorum_size)
+                unless on (job) (looking_count_total or looking_count) == 0))
             unless max by (job) (leader_uptime)
         for: 1m
         labels:

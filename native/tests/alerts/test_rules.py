@@ -46,12 +46,19 @@ HEALTHY = {
     REVOCATION_LIST: f"{2 * DAY}x20",
 }
 GONE = "3x5 stale"
+NO_MEMBER = {"quorum_size": GONE, "leader_uptime": GONE, "synced_followers": GONE}
+APACHE = {"disk_total_bytes": "_"}
 # The only alerts that fire, and what differs from a healthy leader.
 CASES = [
     ("", {}),
     ("", {"quorum_size": "_", "leader_uptime": "_", "synced_followers": "_"}),
     ("ServerDown", {"up": "0x20"}),
-    ("NoLeader", {"quorum_size": GONE, "leader_uptime": GONE, "synced_followers": GONE}),
+    ("NoLeader", {"leader_uptime": GONE, "synced_followers": GONE}),
+    ("NoLeader", NO_MEMBER | APACHE),
+    ("NoLeader ServerDown", NO_MEMBER | {"up": "1x5 0x15", "disk_total_bytes": "100x5 stale"}),
+    # The ensemble has shrunk to a standalone server.
+    ("", NO_MEMBER),
+    ("", NO_MEMBER | APACHE | {"looking_count": "1x5 0x15"}),
     ("FollowerMissing", {"synced_followers": "1x20"}),
     ("FrequentElections", {"looking_count": "0+1x20"}),
     ("FrequentElections", {"looking_count": "_", "looking_count_total": "0+1x20"}),
