@@ -41,8 +41,12 @@ impl Lock {
     /// Takes note of a persistent child. Recipes go by names, so a copy of a contender's znode blocks all others for good.
     pub fn note_persistent(&mut self, path: &str) {
         if Entry::new((SessionId(0), path)).is_some_and(|entry| entry.recipe.is_some()) {
-            self.contenders.iter_mut().for_each(|contender| contender.holds = false);
-            (self.holding, self.waiting, self.is_uncertain) = (0, self.holding + self.waiting, true);
+            for contender in &mut self.contenders {
+                contender.holds = false;
+            }
+            self.waiting += self.holding;
+            self.holding = 0;
+            self.is_uncertain = true;
         }
     }
 }

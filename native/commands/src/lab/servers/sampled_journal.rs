@@ -109,7 +109,9 @@ impl SampledJournal {
         };
         for event in events {
             self.journal.add(at_ms, event);
-            self.journal.entries.last_mut().into_iter().for_each(|entry| entry.since_ms = self.heard_ms);
+            if let Some(entry) = self.journal.entries.last_mut() {
+                entry.since_ms = self.heard_ms;
+            }
         }
     }
 

@@ -90,7 +90,9 @@ async fn update_journals(remote: &Remote, asked: &Asked, uncommitted: Option<i64
             // Without a quorum, a server doesn't tell its version.
             facts.is_apache = !matches!(asked, Some(Ok(_))) && matches!(answer, Err(AdminError::UnknownCommand));
         }
-        answer.into_iter().for_each(|journal| remote.journals.lock().add(journal, asked_ms..=wall_millis()));
+        if let Ok(journal) = answer {
+            remote.journals.lock().add(journal, asked_ms..=wall_millis());
+        }
     }
 
     let has_own = remote.has_live_commands();
