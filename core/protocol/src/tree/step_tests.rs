@@ -96,16 +96,18 @@ fn the_nearest_znode_of_a_long_path_is_found_from_the_top() {
 #[test]
 fn a_bounded_memory_tells_until_when_a_reader_was_denied() {
     let mut tree = Tree::new();
-    let mut visit = |acl: Vec<Acl>| {
-        create(&mut tree, "/a", acl);
-        delete(&mut tree, "/a");
+    let mut visit = |acl: Vec<Acl>, times: usize| {
+        for _ in 0..times {
+            create(&mut tree, "/a", acl.clone());
+            delete(&mut tree, "/a");
+        }
         [1, 2].map(|user| tree.last_former_denial(|acl| acl == only_for(user)).0)
     };
-    assert_eq!(visit(Acl::open()), [0, 0]);
-    assert_eq!(visit(only_for(1)), [0, 4]);
-    assert_eq!(visit(Acl::open()), [0, 4]);
+    assert_eq!(visit(Acl::open(), 1), [0, 0]);
+    assert_eq!(visit(only_for(1), 1), [0, 4]);
+    assert_eq!(visit(Acl::open(), 1), [0, 4]);
 
-    let [forgotten, denied] = (0..20_000).map(|_| visit(only_for(1))).last().unwrap();
+    let [forgotten, denied] = visit(only_for(1), 20_000);
     assert!((1..denied - 1000).contains(&forgotten) && denied == tree.applied().0);
     let loaded = Tree::read_body(tree.write_body(), tree.applied()).unwrap();
     assert_eq!(loaded.last_former_denial(|_| true), tree.applied());
