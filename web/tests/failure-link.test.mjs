@@ -10,7 +10,7 @@ const on = suite();
 for (const options of ['commit-without-quorum --model', 'old-quorum-only --reconfig']) {
   test(`the link of zebu sim --break ${options} opens one step before the violation`, async () => {
     assert.ok(process.env.ZEBU, 'ZEBU names the native program');
-    const { stdout } = spawnSync(process.env.ZEBU, ['sim', '--break', ...options.split(' ')], { encoding: 'utf8' });
+    const { stdout } = spawnSync(process.env.ZEBU, ['sim', '--no-reduce', '--break', ...options.split(' ')], { encoding: 'utf8' });
     const [, why] = /breaks a rule: .*\n +(.*)/.exec(stdout);
     const [hash, run] = /#\/r\/(\S+)/.exec(stdout);
     const moment = JSON.parse(Buffer.from(run, 'base64url')).m;
