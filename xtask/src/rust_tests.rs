@@ -19,12 +19,10 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(2400);
 const EXAMPLES: [&str; 3] = ["embedded", "leader_failure", "three_servers"];
 
 /// Parts of the names of the tests that belong to the second tier, because they take ten seconds or more.
-const SLOW: [&str; 13] = [
+const SLOW: [&str; 11] = [
     "bench::",
     "elections::",
     "exhaustive::",
-    "a_bounded_memory_tells_until_when",
-    "a_thousand_states_of_each_protocol",
     "a_violation_names_the_rule_and_the_command_it_prints",
     "every_answer_holds_with_other_seeds",
     "every_lesson_is_silent_after_a_kill",
@@ -36,9 +34,12 @@ const SLOW: [&str; 13] = [
 ];
 
 /// The same for the tests of `compat`. They search many runs, and take about a minute or more.
-const SEARCHES: [&str; 5] = [
+const SEARCHES: [&str; 8] = [
+    "a_failure_at_any_event_of_an_election_of_five",
+    "a_thousand_states_of_each_protocol",
     "five_restarted_servers_elect_in_every_two_way_graph",
     "five_servers_elect_in_one_way_graphs",
+    "mixed_ensembles_stall_less_often",
     "no_lesson_stalls_with_other_seeds",
     "the_published_bugs_of_recovery_lose_a_write",
     "the_real_rules_have_no_counterexample_within_the_small_bounds",

@@ -87,7 +87,7 @@ pub const TASKS: &[Task] = &[
     Task { name: "graphs", about: "twenty sets of cut links, with Zebu and with Apache ZooKeeper", run: graphs::run },
     Task {
         name: "searches",
-        about: "the Rust tests that search longest, in elections and lessons",
+        about: "the Rust tests that search longest, in elections, lessons and exams",
         run: rust_tests::searches,
     },
     Task { name: "sim", about: "12,000 simulations with random faults", run: |p| sim::many_seeds(&zebu(p)?, p) },
