@@ -14,7 +14,7 @@ use zebu_protocol::id::ServerId;
 #[derive(Debug, thiserror::Error)]
 pub enum DirError {
     /// A folder can't be created, opened or written.
-    #[error(transparent)]
+    #[error("{}", with_advice_if_denied(.0))]
     File(#[from] FileError),
     /// It doesn't exist, and may not be created.
     #[error(
@@ -153,6 +153,11 @@ fn write_markers(snapshots: &Path, separate_logs: Option<&Path>, id: ServerId) -
     }
 }
 
+/// Commands that ran as root leave files behind that the server can't open. Other causes have no common remedy.
+fn with_advice_if_denied(error: &FileError) -> String {
+    if error.is_denied() { format!("{error} ({})", error.advice()) } else { error.to_string() }
+}
+
 /// Locks a folder. Waits a moment if it is locked: the other process may be just ending.
 fn lock(dir: &Path) -> Result<DirLock, DirError> {
     let begun = Instant::now();
@@ -183,6 +188,15 @@ mod tests {
 
     fn refusal(result: Result<Dirs, DirError>) -> String {
         result.expect_err("refused").to_string().replace(std::path::MAIN_SEPARATOR, "/")
+    }
+
+    #[test]
+    fn a_missing_permission_has_a_remedy() {
+        let message = |kind: std::io::ErrorKind| {
+            DirError::from(FileError::new("can't lock", Path::new("version-2"))(kind.into())).to_string()
+        };
+        assert!(message(std::io::ErrorKind::PermissionDenied).contains("chown"));
+        assert!(!message(std::io::ErrorKind::NotADirectory).contains("chown"));
     }
 
     #[test]

@@ -48,7 +48,7 @@ pub enum MarkerError {
     #[error(
         "{mark}: this data directory belongs to server {owner}, but this is server {id}. Check dataDir, dataLogDir, \
          myid and the server.N lines (without such lines, a server is standalone and has id 1). If server {id} should \
-         take over this data, remove the file {mark}",
+         start empty, move the folder version-2 away. If it should take over this data, remove the file {mark}",
         mark = mark.display()
     )]
     OfAnotherServer { mark: PathBuf, owner: String, id: ServerId },

@@ -29,10 +29,18 @@ impl FileError {
 
     /// What the operator should do.
     pub fn advice(&self) -> &'static str {
-        match self.is_full() {
-            true => "free some space, then start this server again",
-            false => "check the disk, then start this server again; it continues from the data that was synced to disk",
+        if self.is_full() {
+            "free some space, then start this server again"
+        } else if self.is_denied() {
+            "give the directory and its files to the server's user, for example with chown -R"
+        } else {
+            "check the disk, then start this server again; it continues from the data that was synced to disk"
         }
+    }
+
+    /// Whether this user lacks a permission.
+    pub(crate) fn is_denied(&self) -> bool {
+        self.error.kind() == io::ErrorKind::PermissionDenied
     }
 
     /// Whether the disk (or the user's share of it) is full.
