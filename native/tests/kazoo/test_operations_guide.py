@@ -56,6 +56,10 @@ class Guide(EnsembleTest):
         self.new_ports = free_ports(2)
         self.time = ""
         machines.begin(members)
+        if not settings:
+            # Many editors don't end the last line.
+            for server in machines.servers.values():
+                server.config.write_text(server.config.read_text() + "# The end")
         return machines
 
     def localised(self, line, here):
@@ -92,9 +96,9 @@ class Guide(EnsembleTest):
         )
         self.assertEqual(done.returncode, 0, f"on zk{server.id}: {line}\n{done.stdout}{done.stderr}")
 
-    def follow(self, members):
+    def follow(self, members, name=None):
         """Runs the procedure that has the name of this test. Afterwards these members must have all writes."""
-        before, *steps = procedures()[self._testMethodName].split("# On ")
+        before, *steps = procedures()[name or self._testMethodName].split("# On ")
         self.assertEqual(before, "")
         for step in steps:
             hosts, *lines = step.splitlines()
@@ -134,6 +138,14 @@ class Guide(EnsembleTest):
         self.begin({})
         self.follow(THREE)
 
+    def test_growing_stops_before_the_old_server_does_if_a_new_one_has_data(self):
+        machines = self.begin({})
+        machines[3].data().mkdir(exist_ok=True)
+        before = machines[1].process.pid
+        with self.assertRaisesRegex(AssertionError, "this server has data"):
+            self.follow(THREE, "test_grow_from_one_server_to_three")
+        self.assertEqual((machines[1].process.pid, machines[1].mode()), (before, "standalone"))
+
     def test_if_the_new_servers_started_first(self):
         machines = self.begin({})
         for server_id in THREE:
@@ -152,7 +164,7 @@ class Guide(EnsembleTest):
     def test_add_by_reconfig(self):
         machines = self.begin(THREE, **RECONFIG)
         wait_for("server 1 has a dynamic file", lambda: "dynamicConfigFile" in machines[1].config.read_text())
-        machines[4].config.write_text(machines[1].config.read_text().replace("server1", "server4"))
+        machines[4].config.write_text(machines[1].config.read_text().replace("server1", "server4") + "# The end")
         self.follow(FOUR)
 
     def test_remove_by_restart(self):
