@@ -9,10 +9,13 @@ use super::replaced_files;
 use super::snapshots::{self, Unusable};
 use crate::support::files::{self, FileError, ReadAhead};
 use std::path::{Path, PathBuf};
+use std::time::{Duration, UNIX_EPOCH};
 use zebu_protocol::id::Zxid;
 use zebu_protocol::tree::{DigestCheck, Tree, digest};
 use zebu_protocol::wire::snapshot_body::StatPersisted;
 use zebu_protocol::wire::txn::{Txn, TxnHeader};
+
+const NO_LIMIT: Zxid = Zxid(i64::MAX);
 
 /// A point of the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -88,12 +91,15 @@ pub fn rebuild(folders: &Folders, until: Until, allow_fuzzy: bool) -> Result<Pas
         return Err(PastStateError::OnlyProposals(folders.logs.display().to_string()));
     }
 
-    let upto = match until {
-        Until::End => None,
-        Until::Zxid(zxid) => Some(zxid),
-        Until::Time(time_ms) => first_later(&folders.logs, time_ms)?.map(|zxid| Zxid(zxid.0.saturating_sub(1))),
+    let (known_upto, upto) = match until {
+        Until::End => (NO_LIMIT, NO_LIMIT),
+        Until::Zxid(zxid) => (zxid, zxid),
+        Until::Time(time_ms) => {
+            let (before, after) = zxids_around(&folders.logs, time_ms)?;
+            (before, after.map_or(NO_LIMIT, |zxid| Zxid(zxid.0.saturating_sub(1))))
+        }
     };
-    let rebuild = Rebuild { folders, until, upto: upto.unwrap_or(Zxid(i64::MAX)), allow_fuzzy };
+    let rebuild = Rebuild { folders, until, known_upto, upto, allow_fuzzy };
     let state = rebuild.try_snapshots()?;
 
     let last = state.tree.applied();
@@ -116,17 +122,26 @@ impl PastState {
     }
 }
 
-/// The first transaction in the logs that is later than `time_ms`.
-fn first_later(log_dir: &Path, time_ms: i64) -> Result<Option<Zxid>, FileError> {
+/// The first transaction in the logs that is later than `time_ms`, and before it the last one that is not, or zero.
+fn zxids_around(log_dir: &Path, time_ms: i64) -> Result<(Zxid, Option<Zxid>), FileError> {
+    let mut before = Zxid::ZERO;
     for (_, log) in files::logs(log_dir)? {
         let mut records = scan(&log, ReadAhead::On)?;
         while let Some(record) = records.next_record()? {
             if TxnHeader::peek(&record.entry).is_ok_and(|(header, _)| header.time_ms > time_ms) {
-                return Ok(Some(record.zxid));
+                return Ok((before, Some(record.zxid)));
             }
+            before = record.zxid;
         }
     }
-    Ok(None)
+    Ok((before, None))
+}
+
+/// False if the file has no date that can be read.
+fn is_written_by(file: &Path, time_ms: i64) -> bool {
+    let time = UNIX_EPOCH.checked_add(Duration::from_millis(time_ms.try_into().unwrap_or(0)));
+    let written = file.metadata().and_then(|metadata| metadata.modified());
+    written.is_ok_and(|written| time.is_none_or(|time| written <= time))
 }
 
 fn has_znode(tree: &Tree, is_wanted: impl Fn(StatPersisted) -> bool) -> bool {
@@ -136,6 +151,8 @@ fn has_znode(tree: &Tree, is_wanted: impl Fn(StatPersisted) -> bool) -> bool {
 struct Rebuild<'a> {
     folders: &'a Folders,
     until: Until,
+    /// Up to this zxid, all transactions are known to be early enough.
+    known_upto: Zxid,
     /// No transaction above this zxid is included.
     upto: Zxid,
     allow_fuzzy: bool,
@@ -151,7 +168,7 @@ impl Rebuild<'_> {
         for (zxid, compression, path) in files::snapshots(dir)?.into_iter().rev() {
             // Even a snapshot that is not used shows how far the history went.
             index.insert(zxid);
-            if zxid > self.upto {
+            if !self.is_old_enough(zxid, &path) {
                 continue;
             }
             match snapshots::load(zxid, compression, &path, ReadAhead::On) {
@@ -175,6 +192,15 @@ impl Rebuild<'_> {
         })?;
         state.warnings.append(&mut warnings);
         Ok(state)
+    }
+
+    /// A snapshot has no time, and one from the leader has transactions that this server never logged. Then only the
+    /// date of its file can show that they are early enough.
+    fn is_old_enough(&self, zxid: Zxid, snapshot: &Path) -> bool {
+        match self.until {
+            Until::Time(time_ms) if zxid > self.known_upto => zxid <= self.upto && is_written_by(snapshot, time_ms),
+            Until::End | Until::Zxid(_) | Until::Time(_) => zxid <= self.upto,
+        }
     }
 
     fn replay(&self, mut check: DigestCheck, mut tree: Tree, index: LogIndex) -> Result<PastState, PastStateError> {

@@ -39,6 +39,29 @@ fn a_point_that_the_files_dont_have_is_refused() {
 }
 
 #[test]
+fn a_snapshot_from_the_leader_counts_for_a_time_only_if_its_file_is_that_old() {
+    let (disk, _) = three_epochs();
+    disk.compact(at(2, 3)).expect("made");
+    for file in [disk.dir().join("snapshot.0"), disk.log(z(1)), disk.log(at(2, 1))] {
+        fs::remove_file(file).expect("removed");
+    }
+
+    // No znode is newer than this time, but the snapshot may lack some that were deleted later.
+    let time_ms = time_of(at(2, 3));
+    let snapshot = fs::File::options().write(true).open(disk.dir().join("snapshot.200000003")).expect("opened");
+    let write_at = |time_ms: i64| {
+        let time = std::time::UNIX_EPOCH + std::time::Duration::from_millis(time_ms.unsigned_abs());
+        snapshot.set_modified(time).expect("dated");
+    };
+    write_at(time_ms + 1);
+    assert!(state(&disk, Until::Time(time_ms)).expect_err("too new").contains("old enough"));
+    assert_eq!(state(&disk, Until::Time(time_of(at(3, 1)))), Ok((at(3, 1), 7)));
+
+    write_at(time_ms);
+    assert_eq!(state(&disk, Until::Time(time_ms)), Ok((at(2, 3), 6)));
+}
+
+#[test]
 fn a_gap_is_refused_and_the_state_before_it_is_offered() {
     for has_index in [true, false] {
         let (disk, _) = three_epochs();
