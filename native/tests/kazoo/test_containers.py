@@ -105,8 +105,9 @@ class OneContainer(ContainerTest):
         for paths in (["/var/lib/zebu"], ["/data"], ["/data", "/datalog"]):
             volumes = [self.server.mount(path) for path in paths]
             self.run_once("create", "/kept")
-            for command in (["data", "verify"], ["log", "dump"], ["purge"], ["backup", backup, "--from"]):
+            for command in (["data", "verify"], ["log", "dump"], ["purge"]):
                 self.run_command(*command, config)
+            self.run_command("backup", backup, f"--from={config}")
 
             for volume in volumes:
                 shutil.rmtree(volume / "version-2")
