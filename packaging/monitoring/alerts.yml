@@ -39,6 +39,16 @@ groups:
         annotations:
           summary: >-
             Not all voters follow the leader {{ $labels.instance }}. Find the missing one with zebu status.
+      # This also covers observers.
+      - alert: ZooKeeperServerLeftOut
+        expr: |
+          (quorum_size{job=~"(zebu|zookeeper).*"} unless znode_count) and on (job) leader_uptime
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ $labels.instance }} runs, but doesn't follow the leader and serves no clients. Its log says why.
       - alert: ZooKeeperFrequentElections
         expr: |
           (increase(looking_count_total{job=~"(zebu|zookeeper).*"}[15m])

@@ -59,6 +59,7 @@ CASES = [
     # The ensemble has shrunk to a standalone server.
     ("", NO_MEMBER),
     ("", NO_MEMBER | APACHE | {"looking_count": "1x5 0x15"}),
+    ("ServerLeftOut", {"znode_count": GONE}),
     ("FollowerMissing", {"synced_followers": "1x20"}),
     ("FrequentElections", {"looking_count": "0+1x20"}),
     ("FrequentElections", {"looking_count": "_", "looking_count_total": "0+1x20"}),
