@@ -57,9 +57,10 @@ class Guide(EnsembleTest):
         self.time = ""
         machines.begin(members)
         if not settings:
-            # Many editors don't end the last line.
+            # People write spaces, and many editors don't end the last line.
             for server in machines.servers.values():
-                server.config.write_text(server.config.read_text() + "# The end")
+                text = re.sub(r"(?m)^(server\.\d+)=", r" \1 = ", server.config.read_text())
+                server.config.write_text(text + "# The end")
         return machines
 
     def localised(self, line, here):
