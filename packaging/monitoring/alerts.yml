@@ -67,6 +67,16 @@ groups:
         annotations:
           summary: >-
             A log sync on {{ $labels.instance }} takes more than 100 ms. Give dataLogDir its own disk.
+      # The rule above only sees syncs that end.
+      - alert: ZooKeeperDiskHung
+        expr: |
+          unsynced_bytes{job=~"(zebu|zookeeper).*"} > 0 and changes(sync_processor_batch_size_count[2m]) == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            The disk of {{ $labels.instance }} has completed no write for minutes. Repair it, or stop this server.
       # A server without writes needs no new snapshot, so the age alone means nothing.
       - alert: ZooKeeperSnapshotOld
         expr: |
