@@ -138,6 +138,26 @@ class OneContainer(ContainerTest):
             self.assertEqual("Environment:" in self.server.four_letters("envi"), is_allowed)
             self.assertEqual(self.server.stop(), 0)
 
+    def test_a_java_env_replaces_the_defaults_of_the_image(self):
+        folder = self.server.mount("/conf")
+        (folder / "java.env").write_text(
+            "# -Dzookeeper.admin.checkEveryAcl=false\nJVMFLAGS=-Dzookeeper.4lw.commands.whitelist=*\n"
+        )
+        self.run_once("ls", "/")
+        self.assertNotIn("4lw", (folder / "zoo.cfg").read_text())
+        self.assertIn("admin.checkEveryAcl=true", (folder / "zoo.cfg").read_text())
+
+    def test_no_mounted_file_starts_a_server_empty_beside_its_data(self):
+        self.server.mount("/data")
+        self.run_once("create", "/kept")
+        for path in ("/conf/zoo.cfg", "/etc/zebu/zoo.cfg", "/etc/zebu/java.env"):
+            self.server.mount_text(path, "" if path.endswith(".env") else "dataDir=/var/lib/zebu\nclientPort=2181\n")
+            self.expect_refusal("there is data in /data")
+            del self.server.volumes[path]
+
+        self.server.mount_text("/conf/zoo.cfg", "dataDir=/data/\nclientPort=2181\n")
+        self.run_once("get", "/kept")
+
     def test_a_mounted_configuration_is_used(self):
         for port, path in ((2200, "/conf/zoo.cfg"), (2201, "/etc/zebu/zoo.cfg")):
             self.server.client_port = port
