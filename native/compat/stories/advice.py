@@ -8,7 +8,7 @@ SERVERS = r"servers? (\d+(?:, \d+)*)"
 UNREACHED = re.compile(SERVERS + r"(?: can't be reached|, which this server can't reach| was elected, but this server)")
 WITHOUT_DATA = re.compile(SERVERS + " can't vote")
 OTHER_LIST = re.compile(SERVERS + " was last seen with other voters")
-SIGNS_OF_LOOKUPS = re.compile("resolve|does not (connect back|respond)|certificate")
+SIGNS_OF_LOOKUPS = re.compile("resolve|name lookups|does not (connect back|respond)|certificate")
 # No story cuts a link or stops the only server with a commit.
 NEVER_TRUE = re.compile("has a longer log|has committed transactions that")
 

@@ -46,7 +46,7 @@ pub enum HandshakeError {
     UnexpectedSasl,
     #[error(transparent)]
     Sasl(#[from] SaslError),
-    #[error("the other server did not complete the handshake in time")]
+    #[error("the other server did not complete the handshake in time; check its load and its name lookups")]
     TimedOut,
 }
 
