@@ -139,13 +139,21 @@ class Guide(EnsembleTest):
         self.begin({})
         self.follow(THREE)
 
-    def test_growing_stops_before_the_old_server_does_if_a_new_one_has_data(self):
-        machines = self.begin({})
-        machines[3].data().mkdir(exist_ok=True)
-        before = machines[1].process.pid
-        with self.assertRaisesRegex(AssertionError, "this server has data"):
+    def expect_growing_to_stop_early(self, reason):
+        old = self.ensemble[1]
+        before = old.process.pid
+        with self.assertRaisesRegex(AssertionError, f"\\n{reason}"):
             self.follow(THREE, "test_grow_from_one_server_to_three")
-        self.assertEqual((machines[1].process.pid, machines[1].mode()), (before, "standalone"))
+        self.assertEqual((old.process.pid, old.mode()), (before, "standalone"))
+
+    def test_growing_stops_early_if_a_new_server_has_data(self):
+        self.begin({})[3].data().mkdir(exist_ok=True)
+        self.expect_growing_to_stop_early("this server has data")
+
+    def test_growing_stops_early_if_it_would_remove_the_client_port(self):
+        config = self.begin({})[1].config
+        config.write_text(config.read_text().replace("clientPort=", "# clientPort="))
+        self.expect_growing_to_stop_early("no client port")
 
     def test_if_the_new_servers_started_first(self):
         machines = self.begin({})
