@@ -40,6 +40,17 @@ def procedures():
     return found
 
 
+def commands(lines):
+    """Joins each assignment with the lines after it, up to the next `systemctl`, so that they run in one shell."""
+    found = []
+    for line in lines:
+        if found and re.match(r"\w+=", found[-1]) and not line.startswith("systemctl"):
+            found[-1] += "\n" + line
+        else:
+            found.append(line)
+    return found
+
+
 class Guide(EnsembleTest):
     def begin(self, members, size=5, **settings):
         """Starts an ensemble. The other machines have the same list of members, and no `myid`."""
@@ -73,7 +84,7 @@ class Guide(EnsembleTest):
             words[f"{host}:2888:3888"] = f"{server.host}:{server.quorum_port}:{server.election_port}"
             words[f"{host}:2889:3889"] = "{}:{}:{}".format(server.host, *self.new_ports)
             if f"={host}:" in line:
-                words[";2181"] = f";{server.address}"
+                words["PORTS"] = server.address
         longest_first = "|".join(map(re.escape, sorted(words, key=len, reverse=True)))
         return re.sub(longest_first, lambda word: str(words[word[0]]), line)
 
@@ -104,8 +115,8 @@ class Guide(EnsembleTest):
         for step in steps:
             hosts, *lines = step.splitlines()
             for host in hosts.removesuffix(":").split(", "):
-                for line in lines:
-                    self.run_line(line, self.ensemble[int(host.removeprefix("zk"))])
+                for command in commands(lines):
+                    self.run_line(command, self.ensemble[int(host.removeprefix("zk"))])
 
         self.ensemble.expect_members(members)
         self.ensemble.expect_no_loss()
@@ -123,6 +134,10 @@ class Guide(EnsembleTest):
 
     def test_each_procedure_has_a_test(self):
         self.assertEqual([name for name in procedures() if not hasattr(self, name)], [])
+
+    def test_no_procedure_sets_a_client_port(self):
+        # It would be a plain port on all addresses, also where the operator allows only TLS or one address.
+        self.assertEqual([name for name, lines in procedures().items() if re.search(r";\d|clientPort=", lines)], [])
 
     def test_restart_or_upgrade(self):
         before = {server.process.pid for server in self.begin(THREE).running()}
@@ -173,7 +188,8 @@ class Guide(EnsembleTest):
     def test_add_by_reconfig(self):
         machines = self.begin(THREE, **RECONFIG)
         wait_for("server 1 has a dynamic file", lambda: "dynamicConfigFile" in machines[1].config.read_text())
-        machines[4].config.write_text(machines[1].config.read_text().replace("server1", "server4") + "# The end")
+        copy = machines[1].config.read_text().replace("server1", "server4")
+        machines[4].config.write_text(f"{copy}clientPort={machines[4].client_port}\n# The end")
         self.follow(FOUR)
 
     def test_remove_by_restart(self):
