@@ -1,7 +1,8 @@
 //! Counts the memory of a connection's task, and releases what a burst has left.
 
 use super::Connection;
-use crate::clients::memory::{SMALL, Usage};
+use super::stream::WriteError;
+use crate::clients::memory::{Pressure, SMALL, Usage};
 use crate::clients::refusal_log::Reason;
 use crate::context::ServerContext;
 use std::time::{Duration, Instant};
@@ -57,6 +58,23 @@ impl Connection {
             self.handle.holds(usage, unread_since.filter(|_| matters));
             self.context.conns.relieve_if_full();
         }
+    }
+
+    /// Whether connections may have been closed to make room for this one. Their memory no longer counts, but they only
+    /// release it when their tasks run.
+    pub(super) fn may_have_evicted_others(&self) -> bool {
+        self.has_reported && self.context.conns.memory().pressure() != Pressure::None
+    }
+
+    pub(super) fn stop_if_evicted(&self) -> Result<(), WriteError> {
+        if self.handle.is_evicted() { Err(WriteError::Evicted) } else { Ok(()) }
+    }
+
+    /// Lets the other tasks run. An evicted connection ends instead, since they would take the memory that it still has.
+    pub(super) async fn pass_turn(&mut self) -> Result<(), WriteError> {
+        self.stop_if_evicted()?;
+        self.turn.pass().await;
+        self.stop_if_evicted()
     }
 
     pub(super) fn usage(&self) -> Usage {

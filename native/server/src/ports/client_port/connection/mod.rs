@@ -274,9 +274,6 @@ impl Connection {
                     return Served::Ended;
                 }
             }
-            if self.handle.is_evicted() {
-                break;
-            }
             match self.work(stream).await {
                 Ok(()) => {}
                 Err(WriteError::Io(e)) => {
@@ -304,6 +301,11 @@ impl Connection {
     /// Does all that can be done without more input.
     async fn work(&mut self, stream: &mut impl Stream) -> Result<(), WriteError> {
         self.turn.resume();
+        self.stop_if_evicted()?;
+        if self.may_have_evicted_others() {
+            self.pass_turn().await?;
+        }
+
         self.take_messages();
         loop {
             self.process();
@@ -319,7 +321,7 @@ impl Connection {
             if let Some(read) = self.long_read.take() {
                 self.finish_read(*read).await;
             } else if self.turn.is_over() {
-                self.turn.pass().await;
+                self.pass_turn().await?;
             } else if !has_more {
                 return Ok(());
             }

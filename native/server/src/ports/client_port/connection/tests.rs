@@ -488,6 +488,25 @@ async fn a_connection_can_be_closed_although_its_client_does_not_read() {
 }
 
 #[tokio::test]
+async fn a_connection_that_is_closed_for_its_memory_does_not_finish_a_long_response() {
+    let context = context(|limits| limits.memory = LARGE);
+    let mut connection = connection(&context, 600_000);
+    create(&context, 1, "/big");
+    (0..20_000).for_each(|n| create(&context, n + 2, &format!("/big/{n:010}")));
+    let list = Request::GetChildren { path: "/big".into(), watch: false };
+    comes(&mut connection, &request_frame(1, &list), Instant::now());
+    connection.process();
+
+    connection.handle.holds(Usage { own: 2 * LARGE, shared: 0 }, None);
+    context.conns.relieve();
+
+    // No write has to wait for this client.
+    let (mut own, _client) = duplex(LARGE);
+    assert!(matches!(connection.work(&mut own).await, Err(WriteError::Evicted)));
+    assert!(connection.steps.listing().is_some());
+}
+
+#[tokio::test]
 async fn pings_do_not_keep_a_client_that_leaves_a_large_backlog_unread() {
     let context = context(|_| {});
     let (task, handle, mut client) = at_work(&context, 1000, 64);

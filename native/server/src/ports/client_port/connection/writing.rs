@@ -64,9 +64,7 @@ impl Connection {
                 },
                 () = self.handle.woken() => {
                     woken = true;
-                    if self.handle.is_evicted() {
-                        return Err(WriteError::Evicted);
-                    }
+                    self.stop_if_evicted()?;
                     self.report(Some(unread_since));
                     if end.is_none() && self.handle.is_ended() {
                         end = Some(Instant::now() + LINGER);
