@@ -100,12 +100,17 @@ impl Memory {
 
     /// The limit in bytes.
     pub fn limit(&self) -> usize {
-        self.limit.min(self.room.load(Relaxed))
+        self.limit.min(self.room())
+    }
+
+    /// What the data leaves of the server's memory, whatever the limit is.
+    pub fn room(&self) -> usize {
+        self.room.load(Relaxed)
     }
 
     /// What the data and the connections leave of the server's memory, whatever the limit is.
     pub fn unused_room(&self) -> usize {
-        self.room.load(Relaxed).saturating_sub(self.used())
+        self.room().saturating_sub(self.used())
     }
 
     /// Lowers the limit to `bytes`, until the next call.

@@ -39,10 +39,14 @@ pub(super) fn memory_pace(resident: u64, limit: u64) -> Option<u64> {
     (resident > limit / 2 && rate < PLENTY).then_some(rate)
 }
 
-/// How many bytes all client connections may use. `clients` is their present part of `resident`.
-pub(super) fn room_for_clients(resident: u64, clients: u64, limit: u64) -> u64 {
-    let rest = resident.saturating_sub(clients);
-    (limit / 100 * LAST_MARK).saturating_sub(rest).max(limit / 100 * LEAST_FOR_CLIENTS)
+/// How many bytes all client connections may use. `before` is the last result.
+///
+/// `clients` is what they count now. That includes memory which they are about to need, so any part of it may be missing
+/// from `resident`. The room therefore only grows when the resident memory falls, and not because the clients count more.
+pub(super) fn room_for_clients(before: u64, resident: u64, clients: u64, limit: u64) -> u64 {
+    let room_beside = |rest: u64| (limit / 100 * LAST_MARK).saturating_sub(rest);
+    let room = before.clamp(room_beside(resident), room_beside(resident.saturating_sub(clients)));
+    room.max(limit / 100 * LEAST_FOR_CLIENTS)
 }
 
 /// How many watches or connections the server takes. `before` is the last result. Above the last mark, those that end can
@@ -244,5 +248,18 @@ mod tests {
         ] {
             assert_eq!(watch.outlook(resident, 1000, Some(data)).is_short, is_short, "{what}");
         }
+    }
+
+    #[test]
+    fn memory_that_clients_only_expect_to_need_makes_no_room() {
+        let room = |before, resident, clients| room_for_clients(before, resident, clients, 1000);
+        assert_eq!(room(u64::MAX, 800, 0), 100);
+
+        for resident in [800, 840, 880] {
+            assert_eq!(room(100, resident, 80), 100, "{resident}");
+        }
+        assert_eq!(room(100, 910, 80), 70, "the data has grown");
+        assert_eq!(room(100, 600, 80), 300, "the data has shrunk");
+        assert_eq!(room(100, 990, 0), 40, "there is always some");
     }
 }

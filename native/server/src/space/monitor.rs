@@ -313,7 +313,7 @@ impl Worker {
     /// Limits the client connections, what they hold, their watches, and how many bytes of their writes may be in flight.
     fn limit_clients(&self, on_disk: u64, resident: u64, limit: u64) {
         let clients = self.watched.conns.memory();
-        let room = room_for_clients(resident, clients.used() as u64, limit);
+        let room = room_for_clients(clients.room() as u64, resident, clients.used() as u64, limit);
         clients.set_room(usize::try_from(room).unwrap_or(usize::MAX));
 
         let watches = self.watched.tree.read(|state| state.watches.len());
