@@ -105,6 +105,11 @@ enum SaveError {
     Directory(#[from] DirectoryError),
     #[error("{} would be among the files that are read; write the backup to another directory", .0.display())]
     InSource(PathBuf),
+    #[error(
+        "{0} is before the first transaction, so the backup would be empty. Check the date and the time zone; \
+         `zebu log dump` shows the times"
+    )]
+    BeforeAllData(Timestamp),
     #[error("the snapshot is not usable: {0}")]
     Invalid(#[from] Unusable),
     #[error(
@@ -162,10 +167,12 @@ fn from_directory(args: &Args, source: &Path, partial: &Path) -> Result<WrittenF
     let time = args.until_time.map(|time| Until::Time(time.as_millisecond()));
     let until = args.until_zxid.map(Until::Zxid).or(time).unwrap_or(Until::End);
     let mut outcome = directory::save(&folders, until, args.allow_fuzzy, partial)?;
-    if let (Some(time), None) = (args.until_time, &outcome.next) {
-        outcome
+    match (args.until_time, &outcome.next) {
+        (Some(time), None) => outcome
             .warnings
-            .push(format!("no transaction is later than {time}, so none was left out; check the time zone"));
+            .push(format!("no transaction is later than {time}, so none was left out; check the time zone")),
+        (Some(time), Some(_)) if outcome.backup.zxid == Zxid::ZERO => return Err(SaveError::BeforeAllData(time)),
+        (Some(_), Some(_)) | (None, _) => {}
     }
 
     files::rename(partial, &args.file)?;
