@@ -77,6 +77,13 @@ const SECOND_TIER: &[Group<'_>] = &[
             },
             Task { name: "demo-options", about: "xtask's copy of the demo's options", run: demo_options::compare },
             Task { name: "slow", about: "the slow Rust tests", run: rust_tests::slow },
+            // The lab takes longer than the tests, so these use the core that is then free.
+            Task {
+                name: "clippy-wasm",
+                about: "lints of core and lab, compiled for the browser",
+                run: lint::clippy_wasm,
+            },
+            Task { name: "no-std", about: "build of the core without an operating system", run: lint::no_std },
         ],
         beside: &[Task { name: "lab", about: "build and size of the lab as it is delivered", run: lab }],
         // Most of that build uses one core. If it waited for the tests, the other cores would then be idle.
@@ -126,8 +133,6 @@ const LINTS: &[Task] = &[
         run: |p| on_linux(lint::dependencies, p),
     },
     Task { name: "clippy", about: "lints of all native crates and tests", run: lint::clippy },
-    Task { name: "clippy-wasm", about: "lints of core and lab, compiled for the browser", run: lint::clippy_wasm },
-    Task { name: "no-std", about: "build of the core without an operating system", run: lint::no_std },
 ];
 
 /// The tasks of `--quick`.
