@@ -65,6 +65,30 @@ class Backups(BackupTest):
             self.assertIn(f":{ensemble[1].quorum_port}:", members)
             self.assertNotIn(f":{source[1].quorum_port}:", members)
 
+    def test_ttl_nodes_survive_servers_that_have_them_switched_off(self):
+        source = self.new(1, extendedTypesEnabled="true").start()
+        for path in ("/ttl", "/parent"):
+            self.zebu("cli", "-s", source[1].address, "create", "-t", 90_000_000, path)
+        source.client().create("/parent/child")
+        file = self.backup(source[1])[0]
+        source.close()
+
+        stopped = self.new(1)
+        self.zebu("restore", file, stopped[1].config)
+        running = self.new().start()
+        self.restore_on_leader(running, file)
+
+        for ensemble in (stopped.start(), running):
+            ensemble.all_serve()
+            for server in ensemble.servers.values():
+                server.wait_for_log("Set extendedTypesEnabled=true")
+                server.config.write_text(server.config.read_text() + "extendedTypesEnabled=true\n")
+            self.restart(ensemble)
+
+            client = ensemble.client()
+            client.create("/ttl/child")
+            self.assertEqual(client.get_children("/parent"), ["child"])
+
     def test_existing_data_is_only_replaced_on_request(self):
         file, expected = self.small_backup()
         ensemble = self.new(**OVERWRITE).start()

@@ -307,6 +307,15 @@ impl Tree {
     /// Sessions that own ephemeral znodes but don't exist. A new leader closes them by transactions, so that all
     /// servers delete the same znodes at the same zxid.
     pub fn orphaned_sessions(&self) -> impl Iterator<Item = SessionId> {
+        self.owners_without_session().filter(|owner| !is_ttl(*owner))
+    }
+
+    /// Whether it has TTL nodes although they are switched off. They look like ephemeral znodes then, and never expire.
+    pub fn has_disabled_ttl_nodes(&self) -> bool {
+        self.owners_without_session().any(is_ttl)
+    }
+
+    fn owners_without_session(&self) -> impl Iterator<Item = SessionId> {
         self.ephemerals.keys().copied().filter(|session| !self.sessions.contains_key(session))
     }
 
@@ -324,5 +333,10 @@ impl Tree {
 
 #[cfg(test)]
 mod step_tests;
+/// Whether a stored owner is a TTL for a server that has TTL nodes.
+fn is_ttl(owner: SessionId) -> bool {
+    matches!(NodeKind::from_owner(owner.0, OwnerKinds::Extended), NodeKind::Ttl(_))
+}
+
 #[cfg(test)]
 mod tests;

@@ -20,6 +20,7 @@ use zebu_protocol::effect::{CloseReason, Effect, Effects, HaltReason, Record, To
 use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::input::Input;
 use zebu_protocol::protocol_event::ProtocolEvent;
+use zebu_protocol::server::ReadStore as _;
 use zebu_protocol::wire::notification::ServerState;
 use zebu_protocol::wire::peer::PeerMsg;
 use zebu_protocol::zab::Peer;
@@ -163,6 +164,9 @@ pub(super) fn carry_out(
                         context.conns.close_all(&CloseReason::NotServing);
                     }
                 }
+                if serving.is_some() {
+                    warn_of_disabled_ttl_nodes(context);
+                }
             }
             Effect::Halt(reason) => {
                 records.clear();
@@ -225,5 +229,15 @@ fn log_note(note: &ProtocolEvent, mask: &TraceMask) {
         | ProtocolEvent::SessionOpened { .. }
         | ProtocolEvent::SessionClosed { .. }
         | ProtocolEvent::ContainerRemoved { .. } => debug!("{note}"),
+    }
+}
+
+/// Such data comes from a backup, or from a time when the key was set.
+fn warn_of_disabled_ttl_nodes(context: &ServerContext) {
+    if context.tree.read(|state| state.tree.has_disabled_ttl_nodes()) {
+        warn!(
+            "the data has TTL znodes, but they are switched off, so they don't expire and take no new children. Set \
+             extendedTypesEnabled=true on all servers, and restart them. An Apache leader without that key deletes them"
+        );
     }
 }
