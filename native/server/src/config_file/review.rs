@@ -206,6 +206,13 @@ impl Run<'_> {
                          instead"
                     ),
                 ),
+                None if known == key && setting.entry.is_in_file() && setting.entry.key != key => (
+                    SettingVerdict::Adjusted,
+                    format!(
+                        "Zebu applies this line, but Apache ZooKeeper ignores it because of the prefix. If you want \
+                         its effect, write {key}; otherwise remove it"
+                    ),
+                ),
                 None if known == key => (SettingVerdict::Supported, String::new()),
                 None if self.settings.iter().any(|other| other.key() == known && other.state == State::Active) => (
                     SettingVerdict::Ignored,

@@ -37,6 +37,16 @@ fn ignored_limits_are_logged_with_an_alternative() {
 }
 
 #[test]
+fn a_line_with_the_prefix_applies_with_a_warning_because_apache_ignores_it() {
+    let cfg = read("zookeeper.skipACL=yes").expect("valid");
+    assert!(cfg.access.skip_acl);
+    assert!(cfg.remarks.concat().contains("because of the prefix"), "{:?}", cfg.remarks);
+
+    let cfg = with_script("snapCount=7", "JVMFLAGS=-Dzookeeper.commitLogCount=7").expect("valid");
+    assert!(!cfg.remarks.concat().contains("prefix"), "{:?}", cfg.remarks);
+}
+
+#[test]
 fn many_copies_of_a_long_value_are_not_kept() {
     let copies = format!("A={}\n{}", "x".repeat(60_000), "B=$A\n".repeat(80));
     let error = with_script("", &format!("{copies}C=7\nJVMFLAGS=-Dzookeeper.snapCount=$C")).expect_err("too much");
