@@ -227,7 +227,8 @@ impl Rebuild<'_> {
         // A gap just before the point in time only shows in the digest of the next transaction.
         let (applied, agrees) = (tree.applied(), check.agrees());
         let mismatch = check.finish(&tree, next.iter().filter(|_| applied != self.upto));
-        let is_ahead = || last.is_some() && has_znode(&tree, |stat| stat.mzxid.max(stat.pzxid) > applied);
+        let has_log = last.is_some() || next.is_some();
+        let is_ahead = || has_log && has_znode(&tree, |stat| stat.mzxid.max(stat.pzxid) > applied);
         let consistency = match (reader.check_digests(mismatch), agrees) {
             (Err(error), _) if !self.allow_fuzzy => {
                 let last = mismatch.map_or(applied, |mismatch| mismatch.after);

@@ -78,6 +78,18 @@ fn a_gap_is_refused_and_the_state_before_it_is_offered() {
 }
 
 #[test]
+fn later_transactions_are_noticed_in_a_snapshot_without_a_digest() {
+    const DIGEST_BYTES: usize = 33;
+    let (disk, tree) = three_epochs();
+    let fuzzy = disk.dir().join("snapshot.300000001");
+    snapshots::write_as(&fuzzy, &tree, Compression::None, 0).expect("written");
+    let bytes = fs::read(&fuzzy).expect("read");
+    fs::write(&fuzzy, &bytes[..bytes.len() - DIGEST_BYTES]).expect("written");
+
+    assert_eq!(state(&disk, Until::Zxid(at(3, 1))), Ok((at(3, 1), 7)));
+}
+
+#[test]
 fn a_snapshot_with_later_transactions_is_passed_over() {
     let (disk, tree) = three_epochs();
     let fuzzy = disk.dir().join("snapshot.300000001");
