@@ -22,7 +22,12 @@ pub fn is_marked(dir: &Path) -> bool {
 /// Marks a folder, durably. A start that detects damage marks the folder of snapshots; truncating a log by hand marks
 /// the folder of the log.
 pub fn mark(dir: &Path, fact: &str) -> Result<(), FileError> {
-    files::write_whole(&dir.join(MARKER), format!("{fact}\n").as_bytes())
+    mark_like(dir, fact, &dir.join(MARKER))
+}
+
+/// Like [`mark`], but the marker gets the owner of `model`. The server can then read one that root has written.
+pub fn mark_like(dir: &Path, fact: &str, model: &Path) -> Result<(), FileError> {
+    files::write_whole_like(&dir.join(MARKER), model, format!("{fact}\n").as_bytes())
 }
 
 /// Whether a folder is marked, and still has the files for which it was marked.

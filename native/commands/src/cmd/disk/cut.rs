@@ -62,7 +62,7 @@ pub(super) fn cut(out: &mut dyn Write, path: &Path, after: Zxid, yes: bool, json
         if was_in_ensemble(folder).map_err(text)? {
             let fact =
                 format!("{}: everything after {} was removed by `zebu log cut`", path.display(), show::hex(after));
-            damage_marker::mark(folder, &fact).map_err(text)?;
+            damage_marker::mark_like(folder, &fact, path).map_err(text)?;
         }
         log_index::end_at(folder, after).map_err(text)?;
         log::cut(path, plan.end).map_err(text)?;
@@ -212,6 +212,19 @@ mod tests {
         let path = dir.path().join("log.1");
         fs::write(&path, &bytes).expect("written");
         (dir, path, bytes)
+    }
+
+    #[test]
+    #[cfg(unix)]
+    fn the_marker_has_the_permissions_of_the_log() {
+        use std::os::unix::fs::PermissionsExt as _;
+
+        let (dir, path, _) = damaged();
+        fs::set_permissions(&path, fs::Permissions::from_mode(0o660)).expect("set");
+        assert_eq!(run(&[path.to_str().expect("text"), "--after", "1", "--yes"]).0, Ok(CheckStatus::Ok));
+
+        let marker = fs::metadata(dir.path().join("zebu.damage")).expect("marked");
+        assert_eq!(marker.permissions().mode() & 0o777, 0o660);
     }
 
     #[test]
