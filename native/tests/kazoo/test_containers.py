@@ -311,6 +311,18 @@ class StatefulSet(ContainerTest):
         pods[3].stop()
         pods.expect_members(voters((1, 2)))
 
+    def test_a_new_pod_does_not_take_a_server_that_only_does_not_serve_for_a_member(self):
+        pods = self.load(with_secret=False)
+        # It answers like a standalone server that is stopping, and has no port 3888 either.
+        lines = (f"server.{number + 1}=zebu-{number}.{self.spec['serviceName']}:2999:3999;2181" for number in range(3))
+        pods[1].environment = {"ZOO_MY_ID": 1, "ZOO_SERVERS": " ".join(lines)}
+        pods[1].mount("/data")
+        pods[1].start()
+        wait_for("the first server answers", lambda: pods[1].four_letters("ruok"))
+
+        self.start_pod(pods[2], 3)
+        pods[2].wait_for_log("waiting until zebu-0")
+
     def test_a_new_pod_does_not_start_on_its_own(self):
         pod = self.load(with_secret=False)[2]
         self.start_pod(pod, 1)
