@@ -83,6 +83,9 @@ class Guide(EnsembleTest):
             words[f"{host}:/root"] = server.folder / "root"
             words[f"{host}:2888:3888"] = f"{server.host}:{server.quorum_port}:{server.election_port}"
             words[f"{host}:2889:3889"] = "{}:{}:{}".format(server.host, *self.new_ports)
+            if f"server\\.{server.id}\\b/s/" in line:
+                words[":2888:3888"] = f":{server.quorum_port}:{server.election_port}"
+                words[":2889:3889"] = ":{}:{}".format(*self.new_ports)
             if f"={host}:" in line:
                 words["PORTS"] = server.address
         longest_first = "|".join(map(re.escape, sorted(words, key=len, reverse=True)))
