@@ -1,6 +1,7 @@
 """Members that change while real servers run: by kazoo's reconfig, with the files that say so."""
 
 import os
+import signal
 import socket
 import sys
 import unittest
@@ -72,6 +73,11 @@ class Reconfig(EnsembleTest):
                 wait_for(f"server {server.id} has {name}", lambda server=server: written(server))
         return text
 
+    def make_leader(self, server):
+        while (leader := self.ensemble.all_serve()) is not server:
+            leader.stop()
+            leader.start()
+
     def config(self):
         return synced(self.client).get("/zookeeper/config")[0].decode()
 
@@ -106,6 +112,27 @@ class Reconfig(EnsembleTest):
         alone = self.ensemble.client(fourth)
         alone.create("/through-the-fourth")
         self.assertTrue(synced(self.client).exists("/through-the-fourth"))
+
+    def test_a_server_returns_although_only_it_knows_of_new_ports_for_the_leader(self):
+        self.begin()
+        first, second, third = self.ensemble.servers.values()
+        self.make_leader(third)
+        client = self.ensemble.client(third)
+        client.add_auth("digest", "super:test")
+
+        for follower in (first, second):
+            follower.process.send_signal(signal.SIGSTOP)
+        moved = "server.2=127.0.0.1:{}:{};{}".format(*free_ports(2), second.address)
+        client.reconfig_async(moved, None, None, -1)
+        wait_for("the change is proposed", (third.folder / "zoo.cfg.dynamic.next").exists)
+        for server in (third, first, second):
+            server.kill()
+
+        first.start()
+        second.start()
+        self.make_leader(second)
+        third.start()
+        wait_for("it follows", lambda: third.mode() == "follower")
 
     def test_a_client_port_moves_and_keeps_its_address(self):
         self.ensemble = EnsembleInFolders(self._testMethodName, **SETTINGS)

@@ -11,6 +11,7 @@ mod latency;
 mod leaderless;
 mod maintenance;
 mod outputs;
+mod peer_addresses;
 mod snapshot_schedule;
 mod write_limit;
 
@@ -254,6 +255,10 @@ impl Owner<'_> {
             let previous = last_ended.take();
             match message {
                 OwnerMessage::Input(input) => {
+                    if let Input::Refused { by: peer } | Input::DialFailed { to: peer } = input {
+                        outputs.call_failed(peer);
+                    }
+
                     let begun = latency.is_write(&input).then(|| previous.unwrap_or_else(Instant::now));
                     step(server, now, input, fx, recorder, readers);
                     last_ended = begun.map(|_| Instant::now());

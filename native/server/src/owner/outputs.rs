@@ -4,6 +4,7 @@ use crate::config_file::ServerLine;
 use crate::context::trace_mask::{self, TraceMask};
 use crate::context::{OwnerRequest, ServerContext, role};
 use crate::owner::latency::LatencyTracker;
+use crate::owner::peer_addresses::PeerAddresses;
 use crate::owner::snapshot_schedule::SnapshotSchedule;
 use crate::peers::election::Election;
 use crate::peers::quorum::Quorum;
@@ -38,6 +39,8 @@ pub struct Outputs {
     pub election: Option<Election>,
     /// Called when the members change.
     pub on_members: Box<OnMembers>,
+    /// Where the other members are called.
+    pub addresses: PeerAddresses,
 }
 
 /// A function that takes the new members.
@@ -54,7 +57,7 @@ impl Outputs {
     /// Passes the members to the quorum port and the election port, and returns their addresses.
     pub(super) fn update_transports(&self, members: &Membership) -> BTreeMap<ServerId, ServerLine> {
         let cfg = &self.context.cfg;
-        let servers = crate::config_file::reachable_lines(members, &cfg.servers);
+        let servers = self.addresses.lines(members, &cfg.servers);
         if let Some(quorum) = &self.quorum {
             quorum.move_port(members, cfg);
             quorum.members(&servers);
@@ -66,11 +69,19 @@ impl Outputs {
         servers
     }
 
+    /// A member could not be reached. If it has another address, the next call goes there.
+    pub(super) fn call_failed(&self, id: ServerId) {
+        let members = self.context.members.lock().clone();
+        if self.addresses.try_other(id, &members, &self.context.cfg.servers) {
+            self.update_transports(&members);
+        }
+    }
+
     /// Connects to a leader's quorum port, on the host where its election port was reached. The configuration may still
     /// have another host.
     fn dial(&self, quorum: &Quorum<OwnerRequest>, to: ServerId) {
         let moved = self.election.as_ref().and_then(|election| election.moved_to(to));
-        let mut servers = crate::config_file::reachable_lines(&self.context.members.lock(), &self.context.cfg.servers);
+        let mut servers = self.addresses.lines(&self.context.members.lock(), &self.context.cfg.servers);
         if let Some(mut line) = servers.remove(&to) {
             line.host = moved.unwrap_or(line.host);
             quorum.members(&BTreeMap::from([(to, line)]));

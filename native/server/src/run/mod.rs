@@ -110,7 +110,7 @@ impl Prepared {
         let port = Arc::new(ClientPort::new(context.clone(), descriptors));
         let on_members =
             Box::new(listeners.accept_clients(&context.cfg, port, context.tls.client.clone(), clients.handle()));
-        let outputs = Outputs { context, storage, quorum, election, on_members };
+        let outputs = Outputs { context, storage, quorum, election, on_members, addresses: Default::default() };
 
         let owner = OwnerStart { runtime, outputs, recovered, lineage, dir: dirs.snapshots.clone(), cut_links: None };
         Ok(Prepared {

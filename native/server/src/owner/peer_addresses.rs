@@ -1,0 +1,95 @@
+//! Chooses the address at which each member is called.
+//!
+//! While a reconfiguration is open, a member that it moves may be at either address. If the leader has crashed with its
+//! proposal, the others never hear of the new one. So each failed call is followed by one to the other address.
+
+use crate::config_file::{ServerLine, reachable_lines};
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
+use zebu_protocol::config::Membership;
+use zebu_protocol::id::ServerId;
+
+type Lines = BTreeMap<ServerId, ServerLine>;
+
+/// Which members are called at their old address.
+#[derive(Debug, Default)]
+pub struct PeerAddresses {
+    at_old: Mutex<BTreeSet<ServerId>>,
+}
+
+impl PeerAddresses {
+    /// The addresses to call. `listed` has the lines of this server's own configuration.
+    pub fn lines(&self, members: &Membership, listed: &Lines) -> Lines {
+        let mut lines = reachable_lines(members, listed);
+
+        let mut at_old = self.at_old.lock();
+        let old: Lines = at_old.iter().filter_map(|id| Some((*id, old_line(*id, members, listed)?))).collect();
+        at_old.retain(|id| old.contains_key(id));
+
+        lines.extend(old);
+        lines
+    }
+
+    /// Records that a call has failed. Returns whether the next one goes to another address.
+    pub fn try_other(&self, id: ServerId, members: &Membership, listed: &Lines) -> bool {
+        if old_line(id, members, listed).is_none() {
+            return false;
+        }
+
+        let mut at_old = self.at_old.lock();
+        if !at_old.remove(&id) {
+            at_old.insert(id);
+        }
+        true
+    }
+}
+
+/// The committed line of a member that is being moved. `None` if another server may answer at one of its ports.
+fn old_line(id: ServerId, members: &Membership, listed: &Lines) -> Option<ServerLine> {
+    members.proposed.as_ref()?;
+    let committed = Membership { committed: members.committed.clone(), proposed: None };
+    let old = reachable_lines(&committed, listed).remove(&id)?;
+
+    let mut newest = reachable_lines(members, listed);
+    let new = newest.remove(&id)?;
+    let ports = |line: &ServerLine| [line.quorum_port, line.election_port];
+    let is_moved = new.host != old.host || ports(&new) != ports(&old);
+
+    let takes_port =
+        |line: &ServerLine| line.host == old.host && ports(line).iter().any(|port| ports(&old).contains(port));
+    (is_moved && !newest.values().any(takes_port)).then_some(old)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use zebu_protocol::config::Ensemble;
+
+    const SECOND: ServerId = ServerId(2);
+
+    fn members(proposed: Option<&str>) -> Membership {
+        let list = |text| Ensemble::parse(text).expect("valid");
+        Membership { committed: list("server.1=h:1:2\nserver.2=h:3:4"), proposed: proposed.map(list) }
+    }
+
+    /// The election port of server 2 in three calls that fail.
+    fn ports_tried(members: &Membership) -> [u16; 3] {
+        let addresses = PeerAddresses::default();
+        [(); 3].map(|()| {
+            let port = addresses.lines(members, &Lines::new())[&SECOND].election_port;
+            addresses.try_other(SECOND, members, &Lines::new());
+            port
+        })
+    }
+
+    #[test]
+    fn a_member_that_is_being_moved_is_called_at_both_addresses() {
+        assert_eq!(ports_tried(&members(Some("server.1=h:1:2\nserver.2=h:5:6"))), [6, 4, 6]);
+        assert_eq!(ports_tried(&members(None)), [4; 3]);
+    }
+
+    #[test]
+    fn an_old_address_that_another_member_takes_is_not_called() {
+        assert_eq!(ports_tried(&members(Some("server.1=h:3:4\nserver.2=h:5:6"))), [6; 3]);
+    }
+}
