@@ -175,6 +175,7 @@ class OneContainer(ContainerTest):
             ({"ZOO_SERVERS": MEMBERS}, "ZOO_MY_ID is missing"),
             ({"ZOO_SERVERS": f'"{MEMBERS}"'}, "use no quotes"),
             ({"ZOO_TICK_TIME": "soon"}, "tickTime=soon"),
+            ({"ZOO_CFG_EXTRA": "secureClientPort=2281"}, "only the TLS port is open"),
         ):
             self.server.environment = variables
             self.expect_refusal(text)
