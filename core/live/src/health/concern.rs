@@ -94,7 +94,11 @@ impl Concern {
             Concern::NoAnswer => "Check the servers that don't answer, or raise --timeout".into(),
             Concern::Disabled(word) => format!("Add {word} to 4lw.commands.whitelist"),
             Concern::NoFigures => "Check those disks yourself; ZooKeeper has the figures since 3.6".into(),
-            Concern::NoRecentWrite => "Add --probe to test with one write, which changes no znode".into(),
+            Concern::NoRecentWrite => {
+                "Add --probe to test with one write, which changes no znode. If the servers refuse that, write with your \
+                 own client meanwhile"
+                    .into()
+            }
             Concern::LinksUnchecked => "Check yourself that they reach each other's election and quorum ports".into(),
             Concern::TakesNoClients => "Check the leader's disk yourself".into(),
             _ => return None,
