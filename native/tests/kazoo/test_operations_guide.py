@@ -24,7 +24,7 @@ RECONFIG = {
 STAND_INS = """
 zebu() { "$ZEBU" "$@"; }
 sudo() { shift 2; "$@"; }
-chown() { test -e "$2"; }
+chown() { shift $(($# - 1)); test -e "$1"; }
 scp() { cp "$@"; }
 journalctl() { cat zebu.log; }
 sleep() { command sleep 0.1; }
@@ -76,6 +76,7 @@ class Guide(EnsembleTest):
 
     def localised(self, line, here):
         words = {"/etc/zebu": here.folder, "/var/lib/zebu": here.folder, "/root": here.folder / "root"}
+        words["/srv/log"] = here.folder / "log"
         words["2026-03-01T14:01:59Z"] = self.time
         for server in self.ensemble.servers.values():
             host = f"zk{server.id}"
@@ -173,6 +174,12 @@ class Guide(EnsembleTest):
         config.write_text(config.read_text().replace("clientPort=", "# clientPort="))
         self.expect_growing_to_stop_early("no client port")
 
+    def test_growing_stops_early_if_it_would_remove_one_of_two_client_ports(self):
+        config = self.begin({})[1].config
+        text = config.read_text().replace("clientPort=", "secureClientPort=")
+        config.write_text(text + "\nserver.1=zk1:2888:3888;2181\n")
+        self.expect_growing_to_stop_early("this line has a client port")
+
     def test_if_the_new_servers_started_first(self):
         machines = self.begin({})
         for server_id in THREE:
@@ -246,6 +253,12 @@ class Guide(EnsembleTest):
         self.begin(THREE, **RECONFIG)
         self.follow(THREE)
         self.expect_new_ports()
+
+    def test_move_the_log_to_another_disk(self):
+        server = self.begin(THREE)[3]
+        self.follow(THREE)
+        self.assertEqual(server.logged("all data will be copied"), [])
+        self.assertEqual(list(server.data().glob("log.*")), [])
 
     def test_a_server_has_foreign_data(self):
         server = self.begin(THREE)[3]
