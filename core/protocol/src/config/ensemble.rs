@@ -106,7 +106,13 @@ impl Member {
         let own = rest.split(':').map(|port| format!("{host}:{port}"));
         let clients = self.client.iter().flat_map(|text| text.split(';'));
         let certain = |place: &&str| !place.is_empty() && !place.starts_with("0.0.0.0:") && !place.starts_with("[::]:");
-        own.chain(clients.filter(certain).map(String::from)).collect()
+
+        // Each machine has loopback addresses of its own.
+        let is_loopback = |text: &str| ["127.", "[::1]", "localhost"].iter().any(|start| text.starts_with(start));
+        let on_machine = |place: &str| {
+            if is_loopback(place) && !is_loopback(host) { format!("{host}/{place}") } else { place.into() }
+        };
+        own.chain(clients.filter(certain).map(on_machine)).collect()
     }
 }
 
@@ -570,6 +576,9 @@ mod tests {
         }
         let same = |joining| e.changed(Some(joining), None).unwrap().has_unique_addresses();
         assert!(same("server.4=s4:2888:3888;2181,server.5=s5:2888:3888;2181"));
+        assert!(same("server.4=s4:2888:3888;127.0.0.1:2181,server.5=s5:2888:3888;127.0.0.1:2181"));
+        assert!(!same("server.4=s4:2888:3888;127.0.0.1:2181,server.5=s4:2889:3889;127.0.0.1:2181"));
+        assert!(!same("server.4=127.0.0.1:2888:3888;127.0.0.1:2888"));
         assert!(!same("server.4=s3:2887:3888;2181"));
         assert!(!same("server.4=s4:2888:3888;s3:2888"));
         assert!(!same("server.4=s4:2888:3888;s4:2888"));
