@@ -47,6 +47,23 @@ fn a_line_with_the_prefix_applies_with_a_warning_because_apache_ignores_it() {
 }
 
 #[test]
+fn a_script_that_only_a_shell_finds_is_not_called_missing() {
+    for path in ["~/security.env", "~zookeeper/security.env", "/var/lib/zookeeper/*.env"] {
+        let error = with_script("", &format!(". {path}")).expect_err(path).to_string();
+        assert!(error.contains("only a shell can find"), "{error}");
+    }
+
+    let home = tempfile::tempdir().expect("a folder");
+    fs::write(home.path().join("more.env"), "JVMFLAGS=-Dzookeeper.snapCount=7").expect("written");
+    let files = [("zoo.cfg", ALONE), ("java.env", ". ~/more.env\n[ -f ~/none ] && . ~/none")];
+    let review = review_of(&files, &[("HOME", home.path().to_str().expect("text"))]).expect("read");
+    assert_eq!(review.result.expect("valid").storage.snap_count, 7);
+
+    let log = with_script("", "cd /srv\n. ./security.env").expect("valid").remarks.concat();
+    assert!(log.contains("neither cd nor PATH"), "{log}");
+}
+
+#[test]
 fn many_copies_of_a_long_value_are_not_kept() {
     let copies = format!("A={}\n{}", "x".repeat(60_000), "B=$A\n".repeat(80));
     let error = with_script("", &format!("{copies}C=7\nJVMFLAGS=-Dzookeeper.snapCount=$C")).expect_err("too much");

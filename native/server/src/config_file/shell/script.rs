@@ -13,6 +13,8 @@ use std::sync::Arc;
 /// The most scripts that are read. Scripts can include each other.
 const MAX_SCRIPTS: usize = 32;
 
+const RELATIVE_HINT: &str = " in the working directory; Zebu follows neither cd nor PATH, so write its full path";
+
 /// The longest value. A few assignments that double a value could otherwise use up the memory.
 const MAX_VALUE: usize = 1 << 16;
 
@@ -156,17 +158,21 @@ impl<'a> Shell<'a> {
                 arguments.iter().for_each(|word| self.set(&start(word), None, at));
                 return Ok(());
             }
-            "." | "source" => match arguments.first().and_then(|word| Word::of(&self.expand(word, at))) {
+            "." | "source" => match arguments.first().and_then(|word| self.path(word, at)) {
                 _ if self.scripts >= MAX_SCRIPTS => (
                     SettingVerdict::Refused,
                     "too many scripts include each other; check for a script that includes itself".into(),
                 ),
+                Some(Word { text, .. }) if is_expanded_by_shell(&text) => {
+                    (SettingVerdict::Refused, format!("only a shell can find the script {text}; write its full path"))
+                }
                 Some(Word { text, doubt: None, .. }) if at.is_conditional && !Path::new(&text).exists() => {
                     (SettingVerdict::Irrelevant, format!("the script {text} does not exist"))
                 }
                 // A shell reports this and continues.
                 Some(Word { text, doubt: None, .. }) if matches!(Path::new(&text).try_exists(), Ok(false)) => {
-                    (SettingVerdict::Ignored, format!("the script {text} does not exist"))
+                    let hint = if Path::new(&text).has_root() { "" } else { RELATIVE_HINT };
+                    (SettingVerdict::Ignored, format!("the script {text} does not exist{hint}"))
                 }
                 Some(Word { text, doubt: None, .. }) => return self.script(Path::new(&text).into(), at.is_conditional),
                 _ => (
@@ -196,6 +202,17 @@ impl<'a> Shell<'a> {
         let old = self.get(name).filter(|_| target.ends_with('+')).unwrap_or_default();
         cells.splice(..=target.len(), old);
         self.set(name, Some(cells), at);
+    }
+
+    /// The path in a word, with the home directory in place of `~/`.
+    fn path(&mut self, word: &Parts, at: &Place) -> Option<Word> {
+        let path = Word::of(&self.expand(word, at))?;
+        let home = self.get("HOME").and_then(|home| Word::of(&home)).filter(|home| home.doubt.is_none());
+
+        match (path.text.strip_prefix("~/"), home) {
+            (Some(rest), Some(home)) => Some(Word { text: format!("{}/{rest}", home.text), ..path }),
+            (None, _) | (_, None) => Some(path),
+        }
     }
 
     fn expand(&mut self, parts: &Parts, at: &Place) -> Vec<Cell> {
@@ -254,4 +271,9 @@ fn assigned(word: &Parts) -> Option<String> {
     let (target, _) = text.split_once('=')?;
     let name = target.strip_suffix('+').unwrap_or(target);
     (!name.is_empty() && name.chars().all(is_name)).then(|| target.into())
+}
+
+/// Whether a shell would replace a home directory or a pattern in this path.
+fn is_expanded_by_shell(path: &str) -> bool {
+    (path.starts_with('~') || path.contains(['*', '?', '['])) && !Path::new(path).exists()
 }
