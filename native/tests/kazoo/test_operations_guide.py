@@ -27,6 +27,7 @@ sudo() { shift 2; "$@"; }
 chown() { shift $(($# - 1)); test -e "$1"; }
 scp() { cp "$@"; }
 journalctl() { cat zebu.log; }
+sync() { test -e "$2"; }
 sleep() { command sleep 0.1; }
 """
 
@@ -166,7 +167,9 @@ class Guide(EnsembleTest):
         self.assertEqual((old.process.pid, old.mode()), (before, "standalone"))
 
     def test_growing_stops_early_if_a_new_server_has_data(self):
-        self.begin({})[3].data().mkdir(exist_ok=True)
+        data = self.begin({})[3].data()
+        data.mkdir(exist_ok=True)
+        (data / "snapshot.0").touch()
         self.expect_growing_to_stop_early("this server has data")
 
     def test_growing_stops_early_if_it_would_remove_the_client_port(self):
