@@ -20,6 +20,11 @@ fn with_script(lines: &str, script: &str) -> Result<ZooCfg, ConfigError> {
     review_of(&[("zoo.cfg", &format!("{ALONE}{lines}")), ("java.env", script), more], &[])?.result
 }
 
+fn warnings_for(lines: &str, script: &str) -> String {
+    let review = review_of(&[("zoo.cfg", &format!("{ALONE}{lines}")), ("java.env", script)], &[]).expect("read");
+    warnings(Path::new("zoo.cfg"), &review.findings).concat()
+}
+
 fn read(lines: &str) -> Result<ZooCfg, ConfigError> {
     ZooCfg::from_bytes(Path::new("zoo.cfg"), format!("{ALONE}{lines}").as_bytes())
 }
@@ -42,8 +47,7 @@ fn a_line_with_the_prefix_applies_with_a_warning_because_apache_ignores_it() {
     assert!(cfg.access.skip_acl);
     assert!(cfg.remarks.concat().contains("because of the prefix"), "{:?}", cfg.remarks);
 
-    let cfg = with_script("snapCount=7", "JVMFLAGS=-Dzookeeper.commitLogCount=7").expect("valid");
-    assert!(!cfg.remarks.concat().contains("prefix"), "{:?}", cfg.remarks);
+    assert_eq!(warnings_for("snapCount=7", "JVMFLAGS=-Dzookeeper.commitLogCount=7"), "");
 }
 
 #[test]
@@ -59,7 +63,7 @@ fn a_script_that_only_a_shell_finds_is_not_called_missing() {
     let review = review_of(&files, &[("HOME", home.path().to_str().expect("text"))]).expect("read");
     assert_eq!(review.result.expect("valid").storage.snap_count, 7);
 
-    let log = with_script("", "cd /srv\n. ./security.env").expect("valid").remarks.concat();
+    let log = warnings_for("", "cd /srv\n. ./security.env");
     assert!(log.contains("neither cd nor PATH"), "{log}");
 }
 
