@@ -27,7 +27,7 @@ sudo() { shift 2; "$@"; }
 chown() { shift $(($# - 1)); test -e "$1"; }
 scp() { cp "$@"; }
 journalctl() { cat zebu.log; }
-sync() { test -e "$2"; }
+sync() { shift $(($# - 1)); test -e "$1"; }
 sleep() { command sleep 0.1; }
 """
 
