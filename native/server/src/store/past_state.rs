@@ -117,6 +117,13 @@ pub fn rebuild(folders: &Folders, until: Until, allow_fuzzy: bool) -> Result<Pas
 }
 
 impl PastState {
+    /// Apache's server writes a snapshot while the tree changes. A deletion may leave no trace in it, so without a digest
+    /// only the date of the file shows that it was complete before the next transaction.
+    fn may_have_later_changes(&self, snapshot: &Path) -> bool {
+        let is_too_new = |next: &Txn| !is_written_by(snapshot, next.header.time_ms);
+        self.consistency == Consistency::Unknown && self.next.as_ref().is_some_and(is_too_new)
+    }
+
     fn is_directly_before(&self, zxid: Option<Zxid>) -> bool {
         self.next.as_ref().is_some_and(|next| Some(next.header.zxid) == zxid)
     }
@@ -174,6 +181,13 @@ impl Rebuild<'_> {
             match snapshots::load(zxid, compression, &path, ReadAhead::On) {
                 Ok((check, tree)) => match self.replay(check, tree, index.clone()) {
                     Ok(state) if state.consistency == Consistency::Fuzzy => found = found.or(Some(state)),
+                    Ok(mut state) if state.may_have_later_changes(&path) => {
+                        state.warnings.push(format!(
+                            "{} may have later changes, and no digest can show that; check that no znodes are missing",
+                            path.display()
+                        ));
+                        found = Some(state);
+                    }
                     Ok(state) => {
                         found = Some(state);
                         break;

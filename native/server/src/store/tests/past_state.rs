@@ -82,11 +82,14 @@ fn later_transactions_are_noticed_in_a_snapshot_without_a_digest() {
     const DIGEST_BYTES: usize = 33;
     let (disk, tree) = three_epochs();
     let fuzzy = disk.dir().join("snapshot.300000001");
-    snapshots::write_as(&fuzzy, &tree, Compression::None, 0).expect("written");
-    let bytes = fs::read(&fuzzy).expect("read");
-    fs::write(&fuzzy, &bytes[..bytes.len() - DIGEST_BYTES]).expect("written");
 
-    assert_eq!(state(&disk, Until::Zxid(at(3, 1))), Ok((at(3, 1), 7)));
+    for (what, tree) in [("later znodes", tree), ("later deletions", Tree::new())] {
+        snapshots::write_as(&fuzzy, &tree, Compression::None, 0).expect("written");
+        let bytes = fs::read(&fuzzy).expect("read");
+        fs::write(&fuzzy, &bytes[..bytes.len() - DIGEST_BYTES]).expect("written");
+
+        assert_eq!(state(&disk, Until::Zxid(at(3, 1))), Ok((at(3, 1), 7)), "{what}");
+    }
 }
 
 #[test]
