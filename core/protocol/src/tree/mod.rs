@@ -331,12 +331,12 @@ impl Tree {
     }
 }
 
-#[cfg(test)]
-mod step_tests;
 /// Whether a stored owner is a TTL for a server that has TTL nodes.
 fn is_ttl(owner: SessionId) -> bool {
     matches!(NodeKind::from_owner(owner.0, OwnerKinds::Extended), NodeKind::Ttl(_))
 }
 
+#[cfg(test)]
+mod step_tests;
 #[cfg(test)]
 mod tests;
