@@ -63,8 +63,9 @@ impl Outputs {
             quorum.members(&servers);
         }
         if let Some(election) = &self.election {
-            election.move_port(members, cfg);
+            // A move makes new connections, which must state the new address.
             election.members(&servers);
+            election.move_port(members, cfg);
         }
         servers
     }

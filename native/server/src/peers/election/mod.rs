@@ -208,13 +208,13 @@ fn initial_message(me: ServerId, own: &ServerLine) -> Bytes {
     message.freeze()
 }
 
-/// Replaces the accepted connections when a listener is closed. A peer that connects is not told whom it has reached,
-/// and it may have meant the next owner of the address.
+/// Replaces all connections when a listener is closed. A peer that connects is not told whom it has reached, and it may
+/// have meant the next owner of the address. A peer that this server has called knows the address that it stated then.
 struct ReconnectOnClose(Arc<Peers>);
 
 impl Drop for ReconnectOnClose {
     fn drop(&mut self) {
-        self.0.known.lock().range(self.0.rules.me..).for_each(|(_, known)| known.peer.reconnect());
+        self.0.known.lock().values().for_each(|known| known.peer.reconnect());
     }
 }
 
@@ -325,6 +325,7 @@ mod tests {
     use tokio::net::TcpListener;
     use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
     use tokio::time::sleep;
+    use zebu_protocol::config::Ensemble;
     use zebu_protocol::id::{Epoch, Zxid};
     use zebu_protocol::wire::frame::split_frame;
     use zebu_protocol::wire::notification::{MAX_MESSAGE, ServerState, Vote};
@@ -582,6 +583,30 @@ mod tests {
         call(ports[1], &hello(1, &place)).await;
         timeout(TEST_TIMEOUT, listed.accept()).await.expect("in time").expect("called back");
         assert_eq!(two.election.moved_to(ServerId(1)), None);
+    }
+
+    /// Server 1 has the proposal first, so it hears the old address when it already lists the new one.
+    #[tokio::test]
+    async fn the_old_address_is_forgotten_after_a_reconfiguration() {
+        let [first, old, new] = free_ports().await;
+        let (before, after) = (config(2, [first, old, 1]).await, config(2, [first, new, 1]).await);
+        let (one, mut heard) = start(&config(1, [first, new, 1]).await).await;
+        let (two, _heard) = start(&before).await;
+        two.notify(ServerId(1), note(1));
+        hear(&mut heard, (2, 1)).await;
+        assert!(one.election.moved_to(ServerId(2)).is_some());
+
+        let list = format!("server.1=127.0.0.1:2:{first}\nserver.2=127.0.0.1:3:{new}");
+        let members = Membership { committed: Ensemble::parse(&list).expect("valid"), proposed: None };
+        two.election.members(&after.servers);
+        two.election.move_port(&members, &after);
+
+        let forgotten = async {
+            while one.election.moved_to(ServerId(2)).is_some() {
+                sleep(Duration::from_millis(10)).await;
+            }
+        };
+        timeout(TEST_TIMEOUT, forgotten).await.expect("in time");
     }
 
     /// A server that has restarted with a longer list of members calls those that have the old one.
