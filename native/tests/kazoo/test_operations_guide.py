@@ -78,6 +78,7 @@ class Guide(EnsembleTest):
     def localised(self, line, here):
         words = {"/etc/zebu": here.folder, "/var/lib/zebu": here.folder, "/root": here.folder / "root"}
         words["/srv/log"] = here.folder / "log"
+        words["/mnt/backup"] = here.folder / "root"
         words["2026-03-01T14:01:59Z"] = self.time
         for server in self.ensemble.servers.values():
             host = f"zk{server.id}"
@@ -222,6 +223,11 @@ class Guide(EnsembleTest):
         self.lose_disk(server)
         (server.folder / "myid").unlink()
         self.follow(THREE)
+
+    def test_empty_a_server(self):
+        server = self.begin(THREE)[3]
+        self.follow(THREE)
+        self.assertEqual(len(list(server.folder.glob("root/old.*/currentEpoch"))), 1)
 
     def test_promote_by_restart(self):
         self.begin(THREE | {4: OBSERVER})
