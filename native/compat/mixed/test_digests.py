@@ -1,9 +1,11 @@
-"""An Apache leader sometimes sends a wrong digest, because of a bug. Zebu servers must ignore it and continue."""
+"""An Apache leader sometimes has other digests, because of a bug or of its charset. Zebu servers must continue."""
 
+import os
 import struct
 import unittest
+from unittest import mock
 
-from mixed import MixedTest
+from mixed import MixedTest, become, zebu
 
 from raw import CONTAINER, CREATE_CONTAINER, EPHEMERAL, RawClient, create_record, frame, string
 
@@ -40,6 +42,39 @@ class Digests(MixedTest):
         told = ensemble.log_lines("ignored a wrong digest")
         self.assertTrue(told, "the leader sent no wrong digest, so nothing was tested")
         self.same_trees()
+
+    @mock.patch.dict(os.environ, JAVA_TOOL_OPTIONS="-Dfile.encoding=US-ASCII")
+    def test_an_apache_server_may_encode_paths_in_ascii(self):
+        ensemble = self.led_by_the_last("zebu", "zebu", "apache", snapCount=20)
+        apache = ensemble.leader()
+        client = ensemble.client()
+        for number in range(10):
+            path = f"/配置/café{number}"
+            client.create(path, bytes(100 * number), makepath=True)
+            client.create(f"{path}/ü", ephemeral=True)
+            client.create(f"{path}/gone")
+            client.set(path, bytes(300))
+            client.set_acls(path, client.get_acls("/")[0])
+            client.delete(f"{path}/gone")
+        client.stop()
+        self.same_trees()
+        self.assertEqual(self.wrong_digests(), {})
+
+        apache.stop()
+        zebu("data", "verify", apache.folder)
+        zebu("backup", apache.folder / "all.snapshot", "--from", apache.folder)
+        become(apache, "zebu")
+        apache.start()
+        ensemble.all_serve()
+        ensemble.client().set("/配置", b"with digests in UTF-8")
+
+        # Now the logs have both kinds.
+        for server in ensemble.servers.values():
+            server.stop()
+            zebu("data", "verify", server.folder)
+        ensemble.start()
+        self.same_trees()
+        self.assertEqual(self.wrong_digests(), {})
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@
 //! checking whether the node exists. Missing nodes are ignored, because the transaction that deleted them follows.
 
 use super::acl::AclTable;
+use super::digest::{self, Sum};
 use super::node::{self, Node, NodeKind};
 use super::preload::PRELOAD_COUNT;
 use super::{Change, Tree, path};
@@ -69,7 +70,7 @@ impl Tree {
             TxnBody::Multi { txns } => self.apply_multi(&txn.header, txns, &mut changes),
             body => self.apply_one(&txn.header, body, &mut changes),
         };
-        let diverged = txn.digest.is_some_and(|d| d.version == super::digest::VERSION && d.tree != self.digest);
+        let diverged = txn.digest.is_some_and(|d| d.version == digest::VERSION && !self.sum().matches(d.tree));
         self.applied = self.applied.max(txn.header.zxid);
         self.digests.note(txn.header.zxid, self.digest);
         Applied { outcome, changes: changes.list, diverged }
@@ -317,7 +318,7 @@ impl Tree {
         let bytes = node.data_len();
         self.data_bytes += (path.len() + bytes) as u64;
         self.path_bytes += path.len() as u64;
-        self.move_digest(path, i64::from(node.digest()));
+        self.move_digest(path, node.sum());
         self.nodes.insert(node);
         self.count_in_quotas(path, 1, i64::try_from(bytes).unwrap_or(i64::MAX));
     }
@@ -330,15 +331,15 @@ impl Tree {
         let bytes = node.data_len();
         self.data_bytes = self.data_bytes.saturating_sub((path.len() + bytes) as u64);
         self.path_bytes = self.path_bytes.saturating_sub(path.len() as u64);
-        self.move_digest(path, -i64::from(node.digest()));
+        self.move_digest(path, -node.sum());
         self.count_in_quotas(path, -1, -i64::try_from(bytes).unwrap_or(i64::MAX));
         self.look_at_quota(path);
         Some(node)
     }
 
-    pub(super) fn move_digest(&mut self, path: &str, by: i64) {
-        if super::digest::is_counted(path) {
-            self.digest = self.digest.wrapping_add(by);
+    pub(super) fn move_digest(&mut self, path: &str, by: Sum) {
+        if digest::is_counted(path) {
+            Sum { utf8: self.digest, ascii_offset: self.ascii_offset } = self.sum() + by;
         }
     }
 }

@@ -4,11 +4,16 @@
 //! The CRC of a node covers its path (empty for the root), its data and 60 bytes of its Stat. A node with long
 //! data keeps the CRC after path and data. So the data needn't be read again when only the Stat changes, as it does for
 //! the parent in every create and delete.
+//!
+//! Apache's server encodes the path in Java's default charset. That is UTF-8, but up to Java 17 it is ASCII if the
+//! process has no locale. Zebu writes digests with UTF-8, and accepts both.
 
 #[cfg(target_arch = "wasm32")]
 use super::crc32::Hasher;
 use super::path;
 use crate::wire::snapshot_body::StatPersisted;
+use alloc::string::String;
+use core::ops::{Add, Neg, Sub};
 #[cfg(not(target_arch = "wasm32"))]
 use crc32fast::Hasher;
 
@@ -49,6 +54,68 @@ pub fn of_node(content: u32, stat: &StatPersisted) -> u32 {
     crc.finalize()
 }
 
+/// The digest of some nodes in both charsets, or a change of it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Sum {
+    pub(super) utf8: i64,
+    /// What to add for ASCII. 0 if all paths are ASCII.
+    pub(super) ascii_offset: i64,
+}
+
+impl Sum {
+    /// The digest of one node.
+    pub fn of_node(path: &str, data: Option<&[u8]>, stat: &StatPersisted) -> Sum {
+        let utf8 = i64::from(of_node(of_content(path, data), stat));
+        if path.is_ascii() {
+            return Sum { utf8, ascii_offset: 0 };
+        }
+
+        let in_ascii: String = path.chars().map(|c| if c.is_ascii() { c } else { '?' }).collect();
+        let ascii = i64::from(of_node(of_content(&in_ascii, data), stat));
+        Sum { utf8, ascii_offset: ascii - utf8 }
+    }
+
+    /// The digest that Zebu writes.
+    pub fn utf8(self) -> i64 {
+        self.utf8
+    }
+
+    /// The digest that Apache's server writes if its charset is ASCII.
+    pub fn ascii(self) -> i64 {
+        self.utf8.wrapping_add(self.ascii_offset)
+    }
+
+    /// Whether a digest from a leader or a file is this one, in either charset.
+    pub fn matches(self, digest: i64) -> bool {
+        digest == self.utf8 || digest == self.ascii()
+    }
+}
+
+impl Add for Sum {
+    type Output = Sum;
+
+    fn add(self, other: Sum) -> Sum {
+        let ascii_offset = self.ascii_offset.wrapping_add(other.ascii_offset);
+        Sum { utf8: self.utf8.wrapping_add(other.utf8), ascii_offset }
+    }
+}
+
+impl Neg for Sum {
+    type Output = Sum;
+
+    fn neg(self) -> Sum {
+        Sum { utf8: self.utf8.wrapping_neg(), ascii_offset: self.ascii_offset.wrapping_neg() }
+    }
+}
+
+impl Sub for Sum {
+    type Output = Sum;
+
+    fn sub(self, other: Sum) -> Sum {
+        self + -other
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -65,6 +132,16 @@ mod tests {
         assert_eq!(of_node(of_content("/", Some(b"")), &root), 3_942_836_307);
         assert_eq!(of_node(of_content("/", None), &StatPersisted::default()), 68_323_592);
         assert_eq!(of_node(of_content("/zookeeper", None), &StatPersisted::default()), 1_303_661_912);
+    }
+
+    #[test]
+    fn in_ascii_each_other_character_of_the_path_is_a_question_mark() {
+        let of = |path| Sum::of_node(path, Some("é".as_bytes()), &StatPersisted::default());
+        let (sum, replaced) = (of("/配置/café"), of("/??/caf?"));
+
+        assert_eq!((replaced.ascii(), sum.ascii()), (replaced.utf8(), replaced.utf8()));
+        assert!(sum.matches(sum.utf8()) && sum.matches(sum.ascii()) && sum.utf8() != sum.ascii());
+        assert!(!sum.matches(of("/?/caf?").utf8()));
     }
 
     #[test]

@@ -59,7 +59,7 @@ impl DigestCheck {
     pub fn new(tree: &Tree, stored: Option<SnapshotDigest>) -> DigestCheck {
         let zxid = tree.applied();
         let stored = stored.filter(|stored| stored.version == digest::VERSION && stored.tree != 0);
-        let agrees = stored.map(|stored| stored.zxid <= zxid && stored.tree == tree.digest());
+        let agrees = stored.map(|stored| stored.zxid <= zxid && tree.sum().matches(stored.tree));
         let finished_at = stored.map_or(zxid, |stored| stored.zxid.max(zxid));
 
         DigestCheck {

@@ -23,6 +23,7 @@ use crate::wire::snapshot_body::StatPersisted;
 use crate::wire::txn::{Txn, TxnBody};
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::{iter, mem};
 
 /// The stored owner of a plain znode and of a container.
 const OWNERS: (i64, i64) = (0, i64::MIN);
@@ -40,7 +41,11 @@ const MAX_CANDIDATES: usize = 4096;
 pub(crate) struct DigestTolerance {
     /// Whether a digest has matched since this tree was installed.
     had_match: bool,
+    /// The leader's last digest, less the tree's in UTF-8.
     offset: i64,
+    /// The part of that which a leader with ASCII paths has anyway.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    ascii_offset: i64,
     mistyped: Vec<MistypedNode>,
     /// Whether the leader has let a parent's counter wrap since the last match.
     #[cfg_attr(feature = "checkpoint", serde(default))]
@@ -53,21 +58,34 @@ pub(crate) struct DigestTolerance {
 struct MistypedNode {
     path: String,
     owner: i64,
+    /// Whether the leader encodes the path in ASCII.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    in_ascii: bool,
     /// The resulting difference to the znode's real digest.
     offset: i64,
 }
 
 impl MistypedNode {
-    fn new(path: &str, owner: i64, tree: &Tree) -> MistypedNode {
-        let mut node = MistypedNode { path: path.into(), owner, offset: 0 };
+    fn new(path: &str, owner: i64, in_ascii: bool, tree: &Tree) -> MistypedNode {
+        let mut node = MistypedNode { path: path.into(), owner, in_ascii, offset: 0 };
         node.offset = node.compute_offset(tree);
         node
+    }
+
+    /// The znode once for each charset that makes a difference.
+    fn in_each_charset(path: &str, owner: i64, tree: &Tree) -> impl Iterator<Item = MistypedNode> {
+        let in_ascii = (!path.is_ascii()).then(|| MistypedNode::new(path, owner, true, tree));
+        iter::once(MistypedNode::new(path, owner, false, tree)).chain(in_ascii)
     }
 
     fn compute_offset(&self, tree: &Tree) -> i64 {
         let Some(node) = tree.get(&self.path).filter(|_| digest::is_counted(&self.path)) else { return 0 };
         let stat = StatPersisted { ephemeral_owner: self.owner, ..node.stored_stat() };
-        i64::from(digest::of_node(node.content(), &stat)) - i64::from(node.digest())
+        if self.in_ascii {
+            (digest::Sum::of_node(&self.path, node.data_slice(), &stat) - node.sum()).ascii()
+        } else {
+            i64::from(digest::of_node(node.content(), &stat)) - i64::from(node.digest())
+        }
     }
 }
 
@@ -95,10 +113,9 @@ impl DigestTolerance {
         }
 
         let offset = expected.tree.wrapping_sub(tree.digest());
-        // All possible errors, each with the mistyped znodes that it implies. The leader has started either from its
-        // last digest or from its tree.
+        // All possible errors, each with the mistyped znodes that it implies.
         let mut candidates: BTreeMap<_, _> =
-            [0, self.offset].map(|offset| (offset, self.mistyped.clone())).into_iter().collect();
+            self.starts(tree).map(|offset| (offset, self.mistyped.clone())).into_iter().collect();
         for (at, node) in self.mistyped.iter().enumerate() {
             let now = node.compute_offset(tree);
             if now != node.offset {
@@ -115,8 +132,8 @@ impl DigestTolerance {
         }
         let mut created = Vec::new();
         collect_created(&txn.body, txn.header.session.0, &mut created);
-        for node in created.iter().map(|(path, owner)| MistypedNode::new(path, *owner, tree)).filter(|s| s.offset != 0)
-        {
+        let created = created.iter().flat_map(|(path, owner)| MistypedNode::in_each_charset(path, *owner, tree));
+        for node in created.filter(|node| node.offset != 0) {
             if candidates.len() > MAX_CANDIDATES {
                 break;
             }
@@ -142,6 +159,14 @@ impl DigestTolerance {
             }
             None => false,
         }
+    }
+
+    /// The offsets from which the leader may have started: that of its tree or of its last digest, in either charset.
+    fn starts(&mut self, tree: &Tree) -> [i64; 4] {
+        let now = tree.sum().ascii_offset;
+        let before = mem::replace(&mut self.ascii_offset, now);
+        let last_in_ascii = if self.offset == 0 { now } else { self.offset.wrapping_sub(before).wrapping_add(now) };
+        [0, self.offset, now, last_in_ascii]
     }
 }
 
@@ -212,18 +237,25 @@ mod tests {
         tree: Tree,
         tolerance: DigestTolerance,
         zxid: i64,
+        charset: fn(digest::Sum) -> i64,
     }
 
     impl Leader {
         fn new() -> Leader {
-            Leader { predicted: Tree::new(), tree: Tree::new(), tolerance: DigestTolerance::default(), zxid: 0 }
+            Leader {
+                predicted: Tree::new(),
+                tree: Tree::new(),
+                tolerance: DigestTolerance::default(),
+                zxid: 0,
+                charset: digest::Sum::utf8,
+            }
         }
 
         /// Whether a transaction is tolerated if the leader predicts its digest from `predicted_as`.
         fn tolerates(&mut self, body: TxnBody, predicted_as: TxnBody) -> bool {
             self.zxid += 1;
             self.predicted.apply(&txn(self.zxid, predicted_as, None));
-            let txn = txn(self.zxid, body, Some(TxnDigest { version: 2, tree: self.predicted.digest() }));
+            let txn = txn(self.zxid, body, Some(TxnDigest { version: 2, tree: (self.charset)(self.predicted.sum()) }));
             if self.tree.apply(&txn).diverged {
                 return self.tolerance.explains(&txn, &self.tree);
             }
@@ -280,6 +312,26 @@ mod tests {
     }
 
     #[test]
+    fn the_same_mismatches_are_tolerated_in_both_charsets() {
+        for charset in [digest::Sum::utf8, digest::Sum::ascii] {
+            for (before, mistyped) in [("/a", "/é"), ("/配置", "/c"), ("/配置", "/é")] {
+                let mut leader = Leader { charset, ..Leader::new() };
+                assert!(leader.tolerates_as_is(create(before)));
+                assert!(leader.tolerates(create(mistyped), container(mistyped)), "{before} {mistyped}");
+
+                for next in [create("/später"), set(before, 1), set(mistyped, 1), set(mistyped, 2)] {
+                    assert!(leader.tolerates_as_is(next.clone()), "{before} {mistyped} {next:?}");
+                }
+                assert!(!leader.clone().tolerates(set(before, 2), set(before, 3)));
+
+                leader.predicted = leader.tree.clone();
+                assert!(leader.tolerates_as_is(set(mistyped, 3)));
+                assert!(!leader.tolerates(create("/ü"), create("/üü")));
+            }
+        }
+    }
+
+    #[test]
     fn a_wrong_digest_of_the_root_is_tolerated_only_if_clients_write_to_it() {
         let mut leader = Leader::new();
         assert!(leader.tolerates_as_is(create("/a")));
@@ -311,7 +363,7 @@ mod tests {
             assert!(leader.tolerates(create("/c"), container("/c")));
             let before = leader.tolerance.offset;
             leader.tree.apply(&txn(2, set("/c", 1), None));
-            let after = MistypedNode::new("/c", i64::MIN, &leader.tree).offset;
+            let after = MistypedNode::new("/c", i64::MIN, false, &leader.tree).offset;
             assert!(before != 0 && after != 0 && before != after);
             let share = |taken: bool, offset: i64| if taken { offset } else { 0 };
             let offset = share(has_offset, before) - share(takes, before) + share(adds, after);

@@ -73,8 +73,7 @@ impl TreeLoader {
     pub fn leave_out(&mut self, node: &SnapshotNode) {
         let path = path::key(&node.path);
         self.tree.acls.acquire_key(node.acl_key);
-        let content = digest::of_content(path, node.data.as_deref());
-        self.tree.move_digest(path, i64::from(digest::of_node(content, &node.stat)));
+        self.tree.move_digest(path, digest::Sum::of_node(path, node.data.as_deref(), &node.stat));
     }
 
     /// Returns the tree. `applied` is the snapshot's zxid.

@@ -96,6 +96,9 @@ pub struct Tree {
     quotas: Quotas,
     applied: Zxid,
     digest: i64,
+    /// What to add to the digest for a server that encodes paths in ASCII.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    ascii_offset: i64,
     digests: DigestLog,
     /// The size of all paths and data in bytes.
     data_bytes: u64,
@@ -153,6 +156,7 @@ impl Tree {
             quotas: Quotas::default(),
             applied: Zxid::ZERO,
             digest: 0,
+            ascii_offset: 0,
             digests: DigestLog::default(),
             data_bytes: 0,
             path_bytes: 0,
@@ -192,6 +196,11 @@ impl Tree {
     /// The digest, Apache's version 2. Equal trees at equal zxids have equal digests.
     pub fn digest(&self) -> i64 {
         self.digest
+    }
+
+    /// Like [`Tree::digest`], in both charsets. Use it to check a digest that Apache's server may have written.
+    pub fn sum(&self) -> digest::Sum {
+        digest::Sum { utf8: self.digest, ascii_offset: self.ascii_offset }
     }
 
     /// The digests after some of the transactions applied since this tree was read, to compare servers.

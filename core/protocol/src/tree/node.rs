@@ -4,7 +4,7 @@
 //! will do.
 
 use super::defragmentation::FilledPages;
-use super::digest;
+use super::digest::{self, Sum};
 use crate::collections::Names;
 pub use crate::config::OwnerKinds;
 use crate::id::{SessionId, Zxid};
@@ -328,6 +328,18 @@ impl Node {
         self.digests().1
     }
 
+    /// Like [`Node::digest`], in both charsets.
+    pub(super) fn sum(&self) -> Sum {
+        Sum { utf8: self.digest().into(), ascii_offset: self.ascii_offset() }
+    }
+
+    fn ascii_offset(&self) -> i64 {
+        if self.path_bytes().is_ascii() {
+            return 0;
+        }
+        Sum::of_node(self.path(), self.data_slice(), &self.stored_stat()).ascii_offset
+    }
+
     /// [`Node::content`] and [`Node::digest`].
     pub(crate) fn digests(&self) -> (u32, u32) {
         if let (DataPlace::Extra, Some(extra)) = (self.data, &self.extra) {
@@ -351,13 +363,14 @@ impl Node {
     }
 
     /// Changes the Stat. Returns the change of the digest.
-    pub(crate) fn update_stat(&mut self, change: impl FnOnce(&mut StatPersisted)) -> i64 {
-        let (content, before) = self.digests();
+    pub(crate) fn update_stat(&mut self, change: impl FnOnce(&mut StatPersisted)) -> Sum {
+        let (content, digest) = self.digests();
+        let before = Sum { utf8: digest.into(), ascii_offset: self.ascii_offset() };
         self.change_stat(before, content, change)
     }
 
     /// Changes the Stat. Returns the change of the digest, given the digest before and [`Node::content`] now.
-    fn change_stat(&mut self, before: u32, content: u32, change: impl FnOnce(&mut StatPersisted)) -> i64 {
+    fn change_stat(&mut self, before: Sum, content: u32, change: impl FnOnce(&mut StatPersisted)) -> Sum {
         let mut stat = self.stored_stat();
         change(&mut stat);
         self.put_stat(&stat);
@@ -365,7 +378,7 @@ impl Node {
         if let Some(extra) = &mut self.extra {
             extra.digest = digest;
         }
-        i64::from(digest) - i64::from(before)
+        Sum { utf8: digest.into(), ascii_offset: self.ascii_offset() } - before
     }
 
     fn put_stat(&mut self, stat: &StatPersisted) {
@@ -384,8 +397,8 @@ impl Node {
         path: &str,
         data: Option<&Bytes>,
         change: impl FnOnce(&mut StatPersisted),
-    ) -> i64 {
-        let (before, short) = (self.digest(), short(data));
+    ) -> Sum {
+        let (before, short) = (self.sum(), short(data));
         match self.bytes.get_mut(path.len()..).filter(|old| old.len() == short.len()) {
             Some(old) => old.copy_from_slice(short),
             None => self.bytes = [path.as_bytes(), short].concat().into(),
@@ -515,10 +528,10 @@ mod tests {
             let mut stat = stat_of_new(Zxid(5), 7, NodeKind::Persistent);
             let mut node = Node::new("/é", first.as_ref(), 1, stat, OwnerKinds::Plain);
             assert_eq!((node.data(), node.persisted()), (first.as_ref(), &stat));
-            let before = digest::of_node(digest::of_content("/é", first.as_deref()), &stat);
+            let before = Sum::of_node("/é", first.as_deref(), &stat);
             data_set(&mut stat, 1, Zxid(6), 8);
             let moved = node.set_data("/é", second.as_ref(), |own| *own = stat);
-            assert_eq!(i64::from(before) + moved, i64::from(node.digest()));
+            assert_eq!(before + moved, node.sum());
             assert_eq!((node.path(), node.data_slice(), node.data_now()), ("/é", second.as_deref(), second.clone()));
             assert_eq!((node.data(), node.persisted(), node.stored_stat()), (second.as_ref(), &stat, stat));
             assert_eq!(node.digest(), digest::of_node(digest::of_content("/é", second.as_deref()), &stat));

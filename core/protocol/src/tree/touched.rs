@@ -151,7 +151,7 @@ impl Touched {
             }
             part.insert(path, node.bare_copy());
         }
-        Tree { digest: tree.digest, ..part }
+        Tree { digest: tree.digest, ascii_offset: tree.ascii_offset, ..part }
     }
 
     /// Whether the snapshot has to be read again from the start, because a znode turned out to be touched after its

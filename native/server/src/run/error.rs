@@ -34,7 +34,8 @@ pub enum ServeError {
 }
 
 const DIVERGED_ADVICE: &str = ". Either of them may be wrong, so don't delete any data. Run `zebu data verify` on every \
-     server. If several servers stop with this message, stop the leader and start them again";
+     server. If several servers stop with this message, stop the leader and start them again. If the leader runs Apache \
+     ZooKeeper, first see \"Characters outside ASCII\" in docs/migration.md";
 
 impl ServeError {
     /// The exit code: that of Apache's server if it has one for the case.

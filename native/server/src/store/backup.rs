@@ -85,7 +85,7 @@ impl Backup {
     pub fn open(path: &Path) -> Result<Backup, Unusable> {
         let (_, compression) = kind_of_snapshot(path)?;
         let file = SnapshotFile::open(path, compression, ReadAhead::Off)?;
-        let (mut zxid, mut sum, mut znodes, mut sessions) = (Zxid::ZERO, 0_i64, 0, 0);
+        let (mut zxid, mut sum, mut znodes, mut sessions) = (Zxid::ZERO, digest::Sum::default(), 0, 0);
         let (mut modified_ms, mut znode_bytes) = (0_i64, 0);
         let mut acl_keys = HashSet::from([acl::OPEN]);
         let mut parts = file.parts()?;
@@ -104,8 +104,7 @@ impl Backup {
                 SnapshotPart::Node(node) => {
                     let path = path::key(&node.path);
                     if digest::is_counted(path) {
-                        let content = digest::of_content(path, node.data.as_deref());
-                        sum = sum.wrapping_add(digest::of_node(content, &node.stat).into());
+                        sum = sum + digest::Sum::of_node(path, node.data.as_deref(), &node.stat);
                     }
                     zxid = zxid.max(node.stat.mzxid).max(node.stat.pzxid);
                     modified_ms = modified_ms.max(node.stat.mtime);
@@ -126,12 +125,12 @@ impl Backup {
             )));
         }
         let consistency = match end.digest.filter(|stored| stored.version == digest::VERSION && stored.tree != 0) {
-            Some(stored) if stored.tree == sum => Consistency::Exact,
+            Some(stored) if sum.matches(stored.tree) => Consistency::Exact,
             Some(_) => Consistency::Fuzzy,
             None => Consistency::Unknown,
         };
         let acls = acl_keys.len() as u64;
-        Ok(Backup { file, modified_ms, znode_bytes, acls, zxid, digest: sum, znodes, sessions, consistency })
+        Ok(Backup { file, modified_ms, znode_bytes, acls, zxid, digest: sum.utf8(), znodes, sessions, consistency })
     }
 
     /// About the memory that its tree needs. `size` is that of the file without compression.

@@ -176,7 +176,7 @@ impl SnapshotFacts {
     /// Whether the file's digest matches the tree; `None` if there is no digest or it belongs to another zxid.
     pub fn digest_agrees(&self) -> Option<bool> {
         let (zxid, sum) = self.digest?;
-        (zxid == self.tree.applied() && sum != 0).then(|| sum == self.tree.digest())
+        (zxid == self.tree.applied() && sum != 0).then(|| self.tree.sum().matches(sum))
     }
 }
 

@@ -69,7 +69,8 @@ pub enum RecoveryError {
     Missing { dir: PathBuf, last: Zxid, missing: Zxid },
     /// The snapshot and the log don't result in the data that the leader had.
     #[error(
-        "{dir}: {mismatch}: a log file is missing, or the snapshot doesn't belong to this log. {ADVICE}",
+        "{dir}: {mismatch}: a log file is missing, or the snapshot doesn't belong to this log. {ADVICE}. If Apache \
+         ZooKeeper wrote this log, first see \"Characters outside ASCII\" in docs/migration.md",
         dir = dir.display()
     )]
     Digest { dir: PathBuf, mismatch: DigestMismatch },
