@@ -42,6 +42,20 @@ fn ignored_limits_are_logged_with_an_alternative() {
 }
 
 #[test]
+fn charsets_that_differ_from_apaches_are_reported() {
+    for (charset, warns) in
+        [("GBK", true), ("ISO-8859-1", true), ("UTF-8", false), ("utf8", false), ("US-ASCII", false)]
+    {
+        let warnings = warnings_for("", &format!("JVMFLAGS=-Dfile.encoding={charset}"));
+        assert_eq!(warnings.contains("always uses UTF-8"), warns, "{charset}: {warnings}");
+    }
+
+    let review = review_of(&[("zoo.cfg", "dataDir=/tmp/données\nclientPort=2181\n")], &[]).expect("read");
+    let is_noted = |finding: &Finding| finding.reason.contains("Latin-1");
+    assert_eq!(review.findings.iter().map(is_noted).collect::<Vec<_>>(), [true, false]);
+}
+
+#[test]
 fn a_line_with_the_prefix_applies_with_a_warning_because_apache_ignores_it() {
     let cfg = read("zookeeper.skipACL=yes").expect("valid");
     assert!(cfg.access.skip_acl);
