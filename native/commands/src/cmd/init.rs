@@ -1,7 +1,7 @@
 //! `zebu init`: writes the configuration of a new server.
 
 use crate::output::say_error;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
@@ -84,6 +84,8 @@ fn execute(args: &Args) -> Result<String, String> {
             servers.len()
         ));
     }
+    check_own_ports(args, &servers)?;
+
     let dir = std::path::absolute(&args.dir).map_err(|error| format!("{}: {error}", args.dir.display()))?;
     let data = dir.join("data");
     let secret = secret_file(args, &dir)?;
@@ -103,6 +105,22 @@ fn execute(args: &Args) -> Result<String, String> {
     files.push((dir.join("zoo.cfg"), text, 0o666));
 
     Ok(write_new(&files)? + "\n" + &next_steps(&dir.join("zoo.cfg"), args, &servers))
+}
+
+/// Checks that this server can open all its ports.
+fn check_own_ports(args: &Args, servers: &[ServerLine]) -> Result<(), String> {
+    let mut ports = vec![("--client-port", args.client_port), ("--admin-port", args.admin_port)];
+    if let Some(own) = args.id.and_then(|id| servers.get(id.checked_sub(1)?)) {
+        ports.extend([("--servers", own.quorum_port), ("--servers", own.election_port)]);
+    }
+
+    let mut used = BTreeMap::new();
+    for (option, port) in ports {
+        if let Some(other) = used.insert(port, option) {
+            return Err(format!("port {port} is used twice, by {other} and {option}; give one of them another port"));
+        }
+    }
+    Ok(())
 }
 
 /// The value of `sessionSecretFile`.
@@ -343,6 +361,8 @@ mod tests {
             (&["a", "b"][..], 3, "use a number from 1 to 2"),
             (&["a", "b"], 0, "use a number from 1 to 2"),
             (&["a", "a"], 1, "port 2888 is used twice on a"),
+            (&["a", "b:2181:3888"], 2, "port 2181 is used twice, by --client-port and --servers"),
+            (&["a:2888:8080"], 1, "port 8080 is used twice, by --admin-port and --servers"),
             (&["a:1"], 1, "invalid server \"a:1\""),
             (&["a:1:2;3"], 1, "invalid server \"a:1:2;3\""),
             (&["a", ""], 1, "invalid server \"\""),
