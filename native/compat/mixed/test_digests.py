@@ -1,12 +1,14 @@
 """An Apache leader sometimes has other digests, because of a bug or of its charset. Zebu servers must continue."""
 
 import os
+import random
 import struct
 import unittest
 from unittest import mock
 
 from mixed import MixedTest, become, zebu
 
+import callers
 from raw import CONTAINER, CREATE_CONTAINER, EPHEMERAL, RawClient, create_record, frame, string
 
 CREATE, SET_DATA, DELETE = 1, 5, 2
@@ -16,7 +18,43 @@ def request(xid, opcode, body):
     return frame(struct.pack(">ii", xid, opcode) + body)
 
 
+def any_write(chance, in_multi=False):
+    """A write that may fail, change the root, or have a type that Apache's leader gets wrong."""
+    parent = chance.choice(["/a", "/b", "/é"])
+    path = chance.choice([parent, parent, f"{parent}/c"])
+    path_or_root = chance.choice([path] * 9 + ["/"])
+    writes = [
+        callers.create(path, flags=chance.choice([0, 0, EPHEMERAL, CONTAINER])),
+        callers.create(path, flags=chance.choice([0, CONTAINER]), name="createContainer"),
+        callers.delete(path),
+        callers.set_data(path_or_root),
+    ]
+    if not in_multi:
+        writes.append(("setACL", string(path_or_root) + callers.OPEN + callers.ANY_VERSION))
+        writes.append(callers.multi(any_write(chance, in_multi=True) for _ in range(chance.randrange(1, 4))))
+    return chance.choice(writes)
+
+
 class Digests(MixedTest):
+    def test_followers_of_an_apache_leader_survive_any_mix_of_writes(self):
+        ensemble = self.led_by_the_last("zebu", "zebu", "apache", maxSessionTimeout=callers.HOUR_MS)
+        # Apache's leader sometimes sleeps through a commit, until its next request. The pings of this client end that.
+        ensemble.client(ensemble.leader())
+        chance = random.Random(1)
+        for _ in range(300):
+            session = callers.Session(ensemble.leader())
+            writes = [any_write(chance) for _ in range(chance.randrange(2, 40))]
+            answers = session.exchange([*writes, ("closeSession", b"")])
+            session.close()
+            self.assertEqual(ensemble.log_lines("data tree digest mismatch"), [])
+            self.assertEqual(len(answers), len(writes) + 1)
+
+        self.assertTrue(ensemble.log_lines("ignored a wrong digest"), "the leader sent no wrong digest")
+        self.same_trees()
+        for server in ensemble.servers.values():
+            server.stop()
+            zebu("data", "verify", server.folder)
+
     def test_wrong_digests_of_an_apache_leader_are_ignored(self):
         ensemble = self.led_by_the_last("zebu", "zebu", "apache")
         client = RawClient(ensemble.leader().client_port, timeout_ms=30_000)

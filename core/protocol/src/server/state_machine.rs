@@ -66,7 +66,10 @@ impl<R: ReadStore> StateMachine for ServiceStateMachine<'_, R> {
         };
         let (applied, fired) = self.store.apply_txn(&txn);
         if !applied.diverged || self.service.config.ignore_digests {
-            self.service.digest_tolerance.on_match();
+            // Apache's leader sends no digest with a failed write. The error in its digests goes on after that.
+            if txn.digest.is_some() {
+                self.service.digest_tolerance.on_match(zxid);
+            }
         } else {
             let tolerance = &mut self.service.digest_tolerance;
             let is_reported = tolerance.has_wrapped();

@@ -55,7 +55,7 @@ pub fn of_node(content: u32, stat: &StatPersisted) -> u32 {
 }
 
 /// The digest of some nodes in both charsets, or a change of it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Sum {
     pub(super) utf8: i64,
     /// What to add for ASCII. 0 if all paths are ASCII.

@@ -84,14 +84,14 @@ impl DigestCheck {
 
         let after = core::mem::replace(&mut self.last_checked, zxid);
         if !diverged {
-            self.on_match();
+            self.on_match(zxid);
         } else if !self.tolerance.explains(txn, tree) {
             self.on_mismatch(DigestMismatch { zxid, after, follows_match: self.matches > 0 });
         }
     }
 
-    fn on_match(&mut self) {
-        self.tolerance.on_match();
+    fn on_match(&mut self, zxid: Zxid) {
+        self.tolerance.on_match(zxid);
         self.matches += 1;
         (self.fuzzy_in, self.agrees) = (None, Some(true));
         // Later writes can hide a gap in the znodes, but sessions and learners would still lack its transactions.

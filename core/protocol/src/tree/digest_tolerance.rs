@@ -1,102 +1,54 @@
 //! Tolerates three known bugs of Apache's leader in its digests.
 //!
 //! With each transaction, the leader sends the digest that it expects the data tree to have afterwards. If a follower's
-//! tree has another digest, the trees differ, and the follower must stop. But Apache's leader can be wrong: for some
-//! creates its digest assumes a container where a plain znode is made, or the reverse. Any client can cause this.
+//! tree has another digest, the trees differ, and the follower must stop. But Apache's leader can be wrong, and any client
+//! can cause that:
 //!
-//! The error carries over to later digests. While transactions are in the pipeline, the leader computes each digest
-//! from the one before. Once the pipeline is empty, it starts from its tree again. It does the same for each znode, and
-//! the pipeline may drain during the computation. So the total, the znode's old digest and its new digest can each come
-//! from either source.
+//! * For some creates, its digest assumes a container where a plain znode is made, or the reverse.
+//! * Once a znode has had 2^31 children, it lets that counter wrap in its digests and its transactions. No tree does.
+//! * It keeps the pending changes of the root under two names: "/" for its data and ACL, and "" as a parent. If both kinds
+//!   are in the pipeline, it computes the root's digest from an outdated state.
 //!
-//! Apache's servers only count digest mismatches. Here, a mismatch is tolerated only if this bug explains it exactly.
-//!
-//! The second bug shows once a znode has had 2^31 children. The leader lets that counter wrap in its digests and its
-//! transactions, but no tree does. After such a transaction, digests can't be compared until one matches again.
-//!
-//! The third bug concerns the root. The leader keeps its pending changes under two names: "/" for its data and ACL, and ""
-//! as a parent. If both kinds are in the pipeline, it computes the root's digest from an outdated state.
+//! Apache's servers only count digest mismatches. Here, one of these bugs must explain the first wrong digest. The later
+//! ones can't be predicted: the leader computes each from the one before, until its pipeline happens to be empty and it
+//! starts from its tree again. So they are all tolerated, until one matches or another leader takes over.
 
-use crate::collections::BTreeMap;
-use crate::tree::{Tree, digest, path};
+use crate::collections::BTreeSet;
+use crate::id::{Epoch, Zxid};
+use crate::tree::digest::{self, Sum};
+use crate::tree::{Tree, path};
 use crate::wire::snapshot_body::StatPersisted;
 use crate::wire::txn::{Txn, TxnBody};
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::{iter, mem};
 
 /// The stored owner of a plain znode and of a container.
 const OWNERS: (i64, i64) = (0, i64::MIN);
-
-/// The most znodes to remember whose type the leader has wrong. The oldest is dropped.
-const MAX_MISTYPED: usize = 32;
 
 /// The most possible errors to compute. If a transaction allows for more, its digest is accepted, provided that an
 /// earlier digest was right and the trees were therefore equal.
 const MAX_CANDIDATES: usize = 4096;
 
-/// The current error in the leader's digests, as far as the bug explains it.
+/// What the digests of the current leader have shown so far.
 #[derive(Clone, Debug, Default)]
 #[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
 pub(crate) struct DigestTolerance {
+    /// The epoch of the last digest.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    epoch: Option<Epoch>,
     /// Whether a digest has matched since this tree was installed.
     had_match: bool,
-    /// The leader's last digest, less the tree's in UTF-8.
+    /// The error in the first wrong digest since the last match, or 0.
     offset: i64,
-    /// The part of that which a leader with ASCII paths has anyway.
-    #[cfg_attr(feature = "checkpoint", serde(default))]
-    ascii_offset: i64,
-    mistyped: Vec<MistypedNode>,
     /// Whether the leader has let a parent's counter wrap since the last match.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     has_wrapped: bool,
 }
 
-/// A znode that the leader assumes to have this owner.
-#[derive(Clone, Debug)]
-#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
-struct MistypedNode {
-    path: String,
-    owner: i64,
-    /// Whether the leader encodes the path in ASCII.
-    #[cfg_attr(feature = "checkpoint", serde(default))]
-    in_ascii: bool,
-    /// The resulting difference to the znode's real digest.
-    offset: i64,
-}
-
-impl MistypedNode {
-    fn new(path: &str, owner: i64, in_ascii: bool, tree: &Tree) -> MistypedNode {
-        let mut node = MistypedNode { path: path.into(), owner, in_ascii, offset: 0 };
-        node.offset = node.compute_offset(tree);
-        node
-    }
-
-    /// The znode once for each charset that makes a difference.
-    fn in_each_charset(path: &str, owner: i64, tree: &Tree) -> impl Iterator<Item = MistypedNode> {
-        let in_ascii = (!path.is_ascii()).then(|| MistypedNode::new(path, owner, true, tree));
-        iter::once(MistypedNode::new(path, owner, false, tree)).chain(in_ascii)
-    }
-
-    fn compute_offset(&self, tree: &Tree) -> i64 {
-        let Some(node) = tree.get(&self.path).filter(|_| digest::is_counted(&self.path)) else { return 0 };
-        let stat = StatPersisted { ephemeral_owner: self.owner, ..node.stored_stat() };
-        if self.in_ascii {
-            (digest::Sum::of_node(&self.path, node.data_slice(), &stat) - node.sum()).ascii()
-        } else {
-            i64::from(digest::of_node(node.content(), &stat)) - i64::from(node.digest())
-        }
-    }
-}
-
 impl DigestTolerance {
-    /// A digest matched, so the leader has started from its tree again.
-    pub(crate) fn on_match(&mut self) {
-        (self.had_match, self.has_wrapped) = (true, false);
-        if self.offset != 0 {
-            self.offset = 0;
-            self.mistyped.clear();
-        }
+    /// The digest of this transaction matched, so the leader has started from its tree again.
+    pub(crate) fn on_match(&mut self, zxid: Zxid) {
+        *self = DigestTolerance { epoch: Some(zxid.epoch()), had_match: true, ..DigestTolerance::default() };
     }
 
     /// Whether all wrong digests are accepted now, because of a counter that has wrapped.
@@ -107,67 +59,50 @@ impl DigestTolerance {
     /// Whether a bug explains the wrong digest of `txn`. `tree` is the tree after `txn`.
     pub(crate) fn explains(&mut self, txn: &Txn, tree: &Tree) -> bool {
         let Some(expected) = txn.digest else { return false };
+        self.enter(txn.header.zxid.epoch());
         self.has_wrapped |= wraps_counter(&txn.body);
-        if self.has_wrapped {
+        if self.has_wrapped || self.offset != 0 {
             return true;
         }
 
-        let offset = expected.tree.wrapping_sub(tree.digest());
-        // All possible errors, each with the mistyped znodes that it implies.
-        let mut candidates: BTreeMap<_, _> =
-            self.starts(tree).map(|offset| (offset, self.mistyped.clone())).into_iter().collect();
-        for (at, node) in self.mistyped.iter().enumerate() {
-            let now = node.compute_offset(tree);
-            if now != node.offset {
-                // The znode has changed. For its old digest, the leader may have used its wrong assumption or its tree.
-                let with_change = |(sum, mistyped): (&i64, &Vec<MistypedNode>)| {
-                    let mut mistyped = mistyped.clone();
-                    mistyped[at].offset = now;
-                    let sum = sum.wrapping_add(now);
-                    [(sum, mistyped.clone()), (sum.wrapping_sub(node.offset), mistyped)]
-                };
-                let more: Vec<_> = candidates.iter().flat_map(with_change).collect();
-                candidates.extend(more);
-            }
+        let is_explained = match possible_errors(txn, tree) {
+            Some(errors) if errors.iter().any(|error| (tree.sum() + *error).matches(expected.tree)) => true,
+            Some(_) => self.had_match && changes_written_root(txn, tree),
+            None => self.had_match,
+        };
+        if is_explained {
+            self.offset = expected.tree.wrapping_sub(tree.digest());
         }
-        let mut created = Vec::new();
-        collect_created(&txn.body, txn.header.session.0, &mut created);
-        let created = created.iter().flat_map(|(path, owner)| MistypedNode::in_each_charset(path, *owner, tree));
-        for node in created.filter(|node| node.offset != 0) {
-            if candidates.len() > MAX_CANDIDATES {
-                break;
-            }
-            let more: Vec<_> = candidates
-                .iter()
-                .map(|(sum, mistyped)| {
-                    let mistyped = mistyped.iter().chain([&node]).cloned().collect();
-                    (sum.wrapping_add(node.offset), mistyped)
-                })
-                .collect();
-            candidates.extend(more);
-        }
-        let too_many = candidates.len() > MAX_CANDIDATES;
-        match candidates.remove(&offset) {
-            Some(mut mistyped) => {
-                mistyped.drain(..mistyped.len().saturating_sub(MAX_MISTYPED));
-                (self.offset, self.mistyped) = (offset, mistyped);
-                true
-            }
-            None if self.had_match && (too_many || changes_written_root(txn, tree)) => {
-                (self.offset, self.mistyped) = (offset, Vec::new());
-                true
-            }
-            None => false,
-        }
+        is_explained
     }
 
-    /// The offsets from which the leader may have started: that of its tree or of its last digest, in either charset.
-    fn starts(&mut self, tree: &Tree) -> [i64; 4] {
-        let now = tree.sum().ascii_offset;
-        let before = mem::replace(&mut self.ascii_offset, now);
-        let last_in_ascii = if self.offset == 0 { now } else { self.offset.wrapping_sub(before).wrapping_add(now) };
-        [0, self.offset, now, last_in_ascii]
+    /// A new leader starts from its own tree, which may be another one.
+    fn enter(&mut self, epoch: Epoch) {
+        if self.epoch.is_some_and(|last| last != epoch) {
+            *self = DigestTolerance::default();
+        }
+        self.epoch = Some(epoch);
     }
+}
+
+/// The errors that the leader makes if it has the type of any of the created znodes wrong. `None` if they are too many.
+fn possible_errors(txn: &Txn, tree: &Tree) -> Option<BTreeSet<Sum>> {
+    let mut created = Vec::new();
+    collect_created(&txn.body, txn.header.session.0, &mut created);
+
+    let mut errors = BTreeSet::from([Sum::default()]);
+    for (path, owner) in created.iter().filter(|(path, _)| digest::is_counted(path)) {
+        let Some(node) = tree.get(path) else { continue };
+        let assumed = StatPersisted { ephemeral_owner: *owner, ..node.stored_stat() };
+        let error = Sum::of_node(path, node.data_slice(), &assumed) - node.sum();
+
+        let more: Vec<_> = errors.iter().map(|others| *others + error).collect();
+        errors.extend(more);
+        if errors.len() > MAX_CANDIDATES {
+            return None;
+        }
+    }
+    Some(errors)
 }
 
 /// Whether a transaction changes the root or its children, in a tree whose root has had its data or ACL set.
@@ -205,7 +140,7 @@ fn collect_created(body: &TxnBody, session: i64, created: &mut Vec<(String, i64)
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::id::{SessionId, Zxid};
+    use crate::id::SessionId;
     use crate::wire::txn::{TxnDigest, TxnHeader};
 
     fn create(path: &str) -> TxnBody {
@@ -237,7 +172,7 @@ mod tests {
         tree: Tree,
         tolerance: DigestTolerance,
         zxid: i64,
-        charset: fn(digest::Sum) -> i64,
+        charset: fn(Sum) -> i64,
     }
 
     impl Leader {
@@ -247,7 +182,7 @@ mod tests {
                 tree: Tree::new(),
                 tolerance: DigestTolerance::default(),
                 zxid: 0,
-                charset: digest::Sum::utf8,
+                charset: Sum::utf8,
             }
         }
 
@@ -259,7 +194,7 @@ mod tests {
             if self.tree.apply(&txn).diverged {
                 return self.tolerance.explains(&txn, &self.tree);
             }
-            self.tolerance.on_match();
+            self.tolerance.on_match(txn.header.zxid);
             true
         }
 
@@ -313,7 +248,7 @@ mod tests {
 
     #[test]
     fn the_same_mismatches_are_tolerated_in_both_charsets() {
-        for charset in [digest::Sum::utf8, digest::Sum::ascii] {
+        for charset in [Sum::utf8, Sum::ascii] {
             for (before, mistyped) in [("/a", "/é"), ("/配置", "/c"), ("/配置", "/é")] {
                 let mut leader = Leader { charset, ..Leader::new() };
                 assert!(leader.tolerates_as_is(create(before)));
@@ -322,7 +257,6 @@ mod tests {
                 for next in [create("/später"), set(before, 1), set(mistyped, 1), set(mistyped, 2)] {
                     assert!(leader.tolerates_as_is(next.clone()), "{before} {mistyped} {next:?}");
                 }
-                assert!(!leader.clone().tolerates(set(before, 2), set(before, 3)));
 
                 leader.predicted = leader.tree.clone();
                 assert!(leader.tolerates_as_is(set(mistyped, 3)));
@@ -338,45 +272,24 @@ mod tests {
         assert!(!leader.clone().tolerates(create("/b"), create("/c")));
 
         assert!(leader.tolerates(set("/", 1), set("/", 2)) && leader.tolerates_as_is(set("/a", 1)));
-        assert!(!leader.clone().tolerates(set("/a", 2), set("/a", 3)));
+
+        leader.predicted = leader.tree.clone();
+        assert!(leader.tolerates_as_is(set("/a", 2)));
+        assert!(!leader.clone().tolerates(set("/a", 3), set("/a", 4)));
 
         let second = TxnBody::CreateContainer { path: "/b".into(), data: None, acl: Vec::new(), parent_cversion: 2 };
         assert!(leader.tolerates(second.clone(), multi([second, set("/", 3)].into())));
     }
 
     #[test]
-    fn the_pipeline_may_drain_at_any_time() {
-        // Both are errors, and the pipeline was empty before each.
+    fn a_new_leader_inherits_no_tolerance() {
         let mut leader = Leader::new();
-        assert!(leader.tolerates(create("/one"), container("/one")));
-        leader.predicted = leader.tree.clone();
-        assert!(leader.tolerates(create("/two"), container("/two")));
-        leader.predicted = leader.tree.clone();
-        assert!(leader.tolerates_as_is(set("/one", 1)));
-        assert_eq!(leader.tolerance.offset, 0);
+        assert!(leader.tolerates_as_is(set("/", 1)));
+        assert!(leader.tolerates(create("/c"), container("/c")));
+        assert!(leader.clone().tolerates_as_is(set("/", 2)));
 
-        // The pipeline drains before the leader uses the total, the old digest or the new digest.
-        for (has_offset, takes, adds) in
-            [(true, true, true), (true, false, false), (false, true, true), (true, false, true), (false, false, true)]
-        {
-            let mut leader = Leader::new();
-            assert!(leader.tolerates(create("/c"), container("/c")));
-            let before = leader.tolerance.offset;
-            leader.tree.apply(&txn(2, set("/c", 1), None));
-            let after = MistypedNode::new("/c", i64::MIN, false, &leader.tree).offset;
-            assert!(before != 0 && after != 0 && before != after);
-            let share = |taken: bool, offset: i64| if taken { offset } else { 0 };
-            let offset = share(has_offset, before) - share(takes, before) + share(adds, after);
-            let digest = TxnDigest { version: 2, tree: leader.tree.digest() + offset };
-            let txn_with_digest = txn(2, set("/c", 1), Some(digest));
-            assert!(leader.tolerance.explains(&txn_with_digest, &leader.tree), "{has_offset} {takes} {adds}");
-            // Any other offset is a real difference.
-            for wrong in [-1, 1] {
-                let digest = TxnDigest { version: 2, tree: leader.tree.digest() + offset + wrong };
-                let txn_with_digest = txn(2, set("/c", 1), Some(digest));
-                assert!(!leader.tolerance.clone().explains(&txn_with_digest, &leader.tree));
-            }
-        }
+        leader.zxid = Zxid::new(Epoch(1), 0).0;
+        assert!(!leader.tolerates_as_is(set("/", 2)));
     }
 
     #[test]
@@ -411,11 +324,10 @@ mod tests {
             let mut leader = Leader::new();
             assert!(leader.tolerates_as_is(create("/before")));
             assert!(!leader.tolerates(is.clone(), predicted_as.clone()), "{is:?}");
-            // Nor after a tolerated error, or after digests have matched again.
+            // Nor after a tolerated error, once digests have matched again.
             let mut leader = Leader::new();
             assert!(leader.tolerates_as_is(create("/before")));
             assert!(leader.tolerates(create("/x"), container("/x")));
-            assert!(!leader.clone().tolerates(is.clone(), predicted_as.clone()), "{is:?}");
             leader.predicted = leader.tree.clone();
             assert!(leader.tolerates_as_is(create("/y")));
             assert!(!leader.tolerates(is, predicted_as));
