@@ -269,6 +269,17 @@ class Guide(EnsembleTest):
         self.assertEqual(server.logged("all data will be copied"), [])
         self.assertEqual(list(server.data().glob("log.*")), [])
 
+    def test_move_the_log_of_a_server_that_has_none_yet(self):
+        machines = self.begin(THREE)
+        machines.writer.pause()
+        self.lose_disk(machines[3])
+        machines[3].start()
+        machines.all_serve()
+        self.assertEqual(list(machines[3].data().glob("log.*")), [])
+
+        self.follow(THREE, "test_move_the_log_to_another_disk")
+        self.assertEqual(machines[3].logged("all data will be copied"), [])
+
     def test_a_server_has_foreign_data(self):
         server = self.begin(THREE)[3]
         self.lose_disk(server)
