@@ -21,7 +21,7 @@ const COPY: &str = "uncut.";
 
 /// What a truncation removes and keeps.
 struct Plan {
-    /// The new length of the file.
+    /// The new length of the file. With 0, it is removed.
     end: usize,
     /// How many transactions are kept.
     kept: u64,
@@ -45,7 +45,7 @@ pub(super) fn cut(out: &mut dyn Write, path: &Path, after: Zxid, yes: bool, json
         let (path, later) = (path.display(), later.display());
         return Err(format!("{path}: only the newest log file can be cut, and {later} is newer"));
     }
-    let plan = plan(path, after)?;
+    let plan = plan(path, first, after)?;
     let copy = path.with_file_name(format!("{COPY}{name}"));
     if plan.bytes == 0 {
         let said =
@@ -65,7 +65,7 @@ pub(super) fn cut(out: &mut dyn Write, path: &Path, after: Zxid, yes: bool, json
             damage_marker::mark_like(folder, &fact, path).map_err(text)?;
         }
         log_index::end_at(folder, after).map_err(text)?;
-        log::cut(path, plan.end).map_err(text)?;
+        shorten(path, plan.end).map_err(text)?;
     }
     if json {
         line(out, facts(path, after, &plan, Some(&copy).filter(|_| yes), yes))?;
@@ -105,7 +105,28 @@ fn lock(folder: &Path) -> Result<DirLock, Failed> {
     })
 }
 
-fn plan(path: &Path, after: Zxid) -> Result<Plan, Failed> {
+fn shorten(path: &Path, end: usize) -> Result<(), FileError> {
+    if end > 0 {
+        return log::cut(path, end);
+    }
+
+    files::remove(path)?;
+    files::sync_dir(files::folder_of(path))
+}
+
+/// Whether the history ends with `after` once the log that begins with `first` is gone. A snapshot may have that
+/// transaction in place of an older log.
+fn ends_before(folder: &Path, first: Zxid, after: Zxid) -> Result<bool, FileError> {
+    if after >= first {
+        return Ok(false);
+    }
+
+    let older = files::logs(folder)?.into_iter().rfind(|(other, _)| *other < first);
+    let Some((_, older)) = older else { return Ok(true) };
+    Ok(LogScanner::new(log::read(&older, ReadAhead::On)?).all(|record| record.zxid <= after))
+}
+
+fn plan(path: &Path, first: Zxid, after: Zxid) -> Result<Plan, Failed> {
     let bytes = log::read(path, ReadAhead::On).map_err(text)?;
     let content = bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
     let mut scanner = LogScanner::new(bytes);
@@ -129,11 +150,16 @@ fn plan(path: &Path, after: Zxid) -> Result<Plan, Failed> {
         }
     }
     let fault = fault.unwrap_or(LogEnd::Clean { at: content });
-    let Some(end) = found else {
-        let (path, after) = (path.display(), show::hex(after));
-        return Err(format!(
-            "{path}: there is no transaction {after} in the undamaged part of the log (state of the file: {fault})"
-        ));
+    let end = match found {
+        Some(end) => end,
+        // As when the first record is damaged.
+        None if ends_before(files::folder_of(path), first, after).map_err(text)? => 0,
+        None => {
+            let (path, after) = (path.display(), show::hex(after));
+            return Err(format!(
+                "{path}: there is no transaction {after} in the undamaged part of the log (state of the file: {fault})"
+            ));
+        }
     };
     let bytes = if fault == (LogEnd::Clean { at: end }) { 0 } else { content.saturating_sub(end) };
     Ok(Plan { end, kept, bytes, whole, span, fault })
@@ -252,6 +278,22 @@ mod tests {
         assert_eq!(left.map(|record| record.zxid).collect::<Vec<_>>(), [Zxid(1)]);
         let (result, said) = run(&[file, "--after", "1", "--yes"]);
         assert!(result == Ok(CheckStatus::Ok) && said.contains("nothing to cut"), "{said}");
+    }
+
+    #[test]
+    fn a_log_whose_first_record_is_damaged_is_removed() {
+        let (dir, older, mut bytes) = damaged();
+        bytes[40] ^= 1;
+        let path = dir.path().join("log.100000001");
+        fs::write(&path, &bytes).expect("written");
+        let file = path.to_str().expect("text");
+
+        // The older log would keep a later transaction.
+        assert!(run(&[file, "--after", "0", "--yes"]).0.is_err());
+
+        assert_eq!(run(&[file, "--after", "1", "--yes"]).0, Ok(CheckStatus::Ok));
+        assert!(older.exists() && !path.exists());
+        assert_eq!(fs::read(dir.path().join("uncut.log.100000001")).expect("kept"), bytes);
     }
 
     #[test]
