@@ -7,7 +7,7 @@ import struct
 import threading
 import time
 
-from kazoo.exceptions import KazooException
+from kazoo.exceptions import KazooException, NoNodeError
 from kazoo.handlers.threading import KazooTimeoutError
 from kazoo.protocol.serialization import Create
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl, make_digest_acl
@@ -186,7 +186,11 @@ class Mixture:
 
         def nobodys():
             paths = [f"{self.top}/{name}" for name in reader.get_children(self.top)]
-            paths += [f"{path}/{name}" for path in paths for name in reader.get_children(path)]
+            try:
+                paths += [f"{path}/{name}" for path in paths for name in reader.get_children(path)]
+            except NoNodeError:
+                # A session has just ended.
+                return False
             stats = [reader.exists(path) for path in paths]
             return not any(stat and stat.ephemeralOwner for stat in stats)
 
