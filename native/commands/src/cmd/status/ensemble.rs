@@ -125,6 +125,12 @@ impl EnsembleStatus {
                 write!(text, ". Several servers claim to be the leader; {host} has the latest epoch")
             }
         };
+
+        for (host, status) in &self.servers {
+            if self.servers.len() > 1 && status.as_ref().is_ok_and(|status| status.role == Role::Standalone) {
+                let _ = write!(text, ". {host} is standalone, so it shares no data with the others");
+            }
+        }
         text
     }
 }
@@ -173,6 +179,14 @@ servers serving clients: 3 of 4; the leader is zk:2
         assert_eq!((&json["leader"], &json["healthy"]), (&json!("zk:2"), &json!(false)));
         assert_eq!(json["servers"][0]["lag"], 2);
         assert_eq!(json["servers"][2], json!({ "server": "zk:3", "error": "running, but without a quorum" }));
+    }
+
+    #[test]
+    fn the_summary_names_a_standalone_server_among_others() {
+        assert_eq!(ensemble(vec![server(Role::Standalone, 1)]).summary(), "servers serving clients: 1 of 1");
+
+        let summary = ensemble(vec![server(Role::Standalone, 1), server(Role::Leader, 1)]).summary();
+        assert!(summary.contains("the leader is zk:2. zk:1 is standalone"), "{summary}");
     }
 
     #[test]
