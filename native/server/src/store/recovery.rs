@@ -52,8 +52,8 @@ pub enum RecoveryError {
     NoSnapshot { log: PathBuf },
     /// A synced record is damaged.
     #[error(
-        "{path}: {end}; the last good transaction is {last}. {ADVICE}. If you have no backup, you can truncate the \
-         log; `zebu log cut {path} --after {last}` shows which transactions would be lost",
+        "{path}: {end}; the last good transaction is {last}. {ADVICE}. If you have no backup and this is the newest \
+         log file, you can truncate it; `zebu log cut {path} --after {last}` shows which transactions would be lost",
         path = path.display()
     )]
     Damaged { path: PathBuf, end: LogEnd, last: Zxid },
