@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { assertAccessible } from './accessible.mjs';
-import { newPage, painted } from './page.mjs';
+import { inTime, newPage, painted } from './page.mjs';
 import { fresh, suite } from './suite.mjs';
 
 const on = suite();
@@ -25,6 +25,16 @@ async function withoutProgram(context, address, options) {
   await page.route(/\.wasm$/, (route) => route.abort());
   await page.goto(on.host.url + address);
   return page;
+}
+
+// Returns how many windows the page has scrolled when it stands still again. Chromium ignores a key that comes between
+// the last frame of a scroll and its end, on any page.
+async function scrollWith(lab, key) {
+  await lab.page.evaluate(() => {
+    window.scrolled = new Promise((done) => addEventListener('scrollend', () => done(scrollY / innerHeight), { once: true }));
+  });
+  await lab.key(key);
+  return inTime(`the scroll by ${key}`, lab.page.evaluate(() => window.scrolled));
 }
 
 test('without the program, the text is there, with a note for each figure', async (context) => {
@@ -88,12 +98,10 @@ test('every figure goes through all its positions by keyboard, with reduced moti
 
 test('keys scroll the article, and leave the first screen alone', async () => {
   const lab = await fresh(on, { hash: '', viewport: LAPTOP });
-  await lab.key('PageDown');
-  await lab.page.waitForFunction(() => scrollY > innerHeight * 0.7);
+  assert.ok(await scrollWith(lab, 'PageDown') > 0.7);
 
   await lab.key('k');
-  await lab.key('Space');
-  await lab.page.waitForFunction(() => scrollY > innerHeight * 1.4);
+  assert.ok(await scrollWith(lab, 'Space') > 1.4);
   assert.ok((await lab.servers()).every((server) => server.state !== 'down'));
   await assertAccessible(lab);
 });
