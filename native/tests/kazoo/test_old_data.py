@@ -1,5 +1,6 @@
 """Data directories of servers that have never made a snapshot."""
 
+from command_line import zebu_result
 from ensemble import PATIENCE, Ensemble, EnsembleTest
 
 TRUST = {"snapshot.trust.empty": "true"}
@@ -43,6 +44,17 @@ class LogWithoutSnapshot(EnsembleTest):
             self.assertEqual(client.get("/kept")[0], b"here")
             client.stop()
             ensemble[1].stop()
+
+    def test_a_check_follows_the_setting_and_changes_nothing(self):
+        server = self.only_logs(1)[1]
+        code, text = zebu_result("data", "verify", server.config)
+        self.assertEqual(code, 0, text)
+        self.assertIn("would start with an empty tree", text)
+
+        self.ensemble.configure(server)
+        code, text = zebu_result("data", "verify", server.config)
+        self.assertEqual(code, 1, text)
+        self.assertIn("snapshot.trust.empty=true", text)
 
     def test_a_log_without_its_start_is_not_trusted(self):
         server = self.only_logs(1)[1]

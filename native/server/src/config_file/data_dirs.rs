@@ -2,7 +2,9 @@
 
 use super::error::ConfigError;
 use super::keys::Keys;
-use super::{parse, properties, storage};
+use super::parse;
+use super::properties::{self, Entry};
+use super::storage::{self, RecoveryCfg};
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -24,11 +26,24 @@ impl DataDirs {
     /// # Errors
     /// The file can't be read, or one of these keys is wrong.
     pub fn read(file: &Path) -> Result<DataDirs, ConfigError> {
-        let bytes = fs::read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })?;
-        let entries = properties::parse(file, &bytes)?;
-
+        let entries = entries(file)?;
         let mut keys = Keys::new(file, &entries);
         let (data, logs) = parse::directories(&mut keys)?;
         Ok(DataDirs { data, logs, retain: storage::snap_retain(&mut keys)? })
     }
+}
+
+impl RecoveryCfg {
+    /// Reads only these keys, like [`DataDirs::read`].
+    ///
+    /// # Errors
+    /// The file can't be read, or one of these keys is wrong.
+    pub fn read(file: &Path) -> Result<RecoveryCfg, ConfigError> {
+        storage::recovery(&mut Keys::new(file, &entries(file)?))
+    }
+}
+
+fn entries(file: &Path) -> Result<Vec<Entry>, ConfigError> {
+    let bytes = fs::read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })?;
+    properties::parse(file, &bytes)
 }

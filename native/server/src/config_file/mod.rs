@@ -58,7 +58,7 @@ pub use quorum_security::QuorumSasl;
 pub use recording::RecordingCfg;
 pub use review::{Review, warnings};
 pub use session_secret::{SecretFileError, SessionSecrets};
-pub use storage::StorageCfg;
+pub use storage::{RecoveryCfg, StorageCfg};
 pub use text::read as read_text;
 pub use tls::{ClientAuth, SecureCfg, Store, TlsCfg};
 pub use zebu_config_file::properties;

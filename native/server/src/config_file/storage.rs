@@ -13,10 +13,8 @@ pub struct StorageCfg {
     pub pre_alloc: u64,
     /// `db.autocreate`: a server with empty data directories may vote without a file `initialize`.
     pub autocreate: bool,
-    /// `snapshot.trust.empty`: a log without a snapshot is applied to an empty tree.
-    pub trust_empty: bool,
-    /// `digest.enabled`.
-    pub check_digests: bool,
+    /// Which files a start accepts.
+    pub recovery: RecoveryCfg,
     /// `datadir.autocreate`: missing data directories are created.
     pub create_dirs: bool,
     /// `snapCount`.
@@ -42,12 +40,26 @@ pub struct StorageCfg {
     pub purge_interval: Option<Duration>,
 }
 
+/// Which files a start accepts.
+#[derive(Clone, Copy, Debug)]
+pub struct RecoveryCfg {
+    /// `snapshot.trust.empty`: a log without a snapshot is applied to an empty tree.
+    pub trust_empty: bool,
+    /// `digest.enabled`.
+    pub check_digests: bool,
+}
+
+impl Default for RecoveryCfg {
+    fn default() -> RecoveryCfg {
+        RecoveryCfg { trust_empty: false, check_digests: true }
+    }
+}
+
 pub fn read(keys: &mut Keys<'_>) -> Result<StorageCfg, ConfigError> {
     Ok(StorageCfg {
         pre_alloc: keys.number("preAllocSize", 0..=4 << 20)?.unwrap_or(65536) as u64 * 1024,
         autocreate: keys.flag("db.autocreate", true)?,
-        trust_empty: keys.flag("snapshot.trust.empty", false)?,
-        check_digests: keys.flag("digest.enabled", true)?,
+        recovery: recovery(keys)?,
         create_dirs: keys.flag("datadir.autocreate", true)?,
         snap_count: keys.count("snapCount", 2, 2)?.unwrap_or(100_000),
         log_limit: match keys.number("txnLogSizeLimitInKb", i64::from(i32::MIN)..=1 << 40)? {
@@ -65,6 +77,14 @@ pub fn read(keys: &mut Keys<'_>) -> Result<StorageCfg, ConfigError> {
         fsync_warning: millis(keys.number("fsync.warningthresholdms", MILLIS)?.unwrap_or(1000)),
         snap_retain: snap_retain(keys)?,
         purge_interval: operation::purge_interval(keys)?,
+    })
+}
+
+pub(super) fn recovery(keys: &mut Keys<'_>) -> Result<RecoveryCfg, ConfigError> {
+    let default = RecoveryCfg::default();
+    Ok(RecoveryCfg {
+        trust_empty: keys.flag("snapshot.trust.empty", default.trust_empty)?,
+        check_digests: keys.flag("digest.enabled", default.check_digests)?,
     })
 }
 

@@ -129,7 +129,7 @@ impl ZooCfg {
         config.observer_wait = self.timeouts.observer_wait;
         config.skip_finalize_wait = true;
         config.standalone = self.standalone;
-        config.ignore_digests = !self.storage.check_digests;
+        config.ignore_digests = !self.storage.recovery.check_digests;
         config.service = self.service.clone();
         config.access = self.access.clone();
         if self.standalone {

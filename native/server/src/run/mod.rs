@@ -300,15 +300,15 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), Serve
     if let Err(error) = space::purge_if_short(&dirs, &cfg.storage) {
         warn!("autopurge failed: {error}; trying again after the start");
     }
-    if cfg.storage.trust_empty {
+    if cfg.storage.recovery.trust_empty {
         trust_empty(&dirs)?;
     }
 
     let mut recovered = if cfg.standalone {
-        recover_alone(&dirs, metrics, cfg.storage.check_digests)?
+        recover_alone(&dirs, metrics, cfg.storage.recovery.check_digests)?
     } else {
         let initialize = [cfg.data_log_dir.join("initialize"), cfg.data_dir.join("initialize")];
-        recover_in_ensemble(&dirs, metrics, &initialize, cfg.storage.autocreate, cfg.storage.check_digests)?
+        recover_in_ensemble(&dirs, metrics, &initialize, cfg.storage.autocreate, cfg.storage.recovery.check_digests)?
     };
     if joins_others {
         undo_time_alone(&dirs.snapshots, &mut recovered).map_err(RecoveryError::File)?;

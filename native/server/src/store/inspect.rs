@@ -3,10 +3,12 @@
 //! A start also repairs what a crash left incomplete. This uses the same code, but only reports.
 
 use super::compression::{GZIP_MAGIC, SNAPPY_MAGIC};
+use super::log_index::LogIndex;
 use super::log_source::FileSource;
-use super::recovery::{RecoveryError, Repair, open_newest, require_no_history};
+use super::recovery::{LogReader, RecoveryError, Repair, has_only_a_whole_log, open_newest, require_no_history};
 use super::snapshots::SnapshotFile;
 use super::{dir_marker, epochs, install};
+use crate::config_file::RecoveryCfg;
 use crate::platform::dir_lock::DirLock;
 use crate::support::files::{self, FileError, ReadAhead};
 use std::fs::File;
@@ -197,6 +199,8 @@ pub struct StartFacts {
     pub diverged: Option<Zxid>,
     /// The error of the start, if that mismatch is damage of this disk.
     pub refusal: Option<RecoveryError>,
+    /// What is wrong instead, if `digest.enabled=false` lets the server start.
+    pub ignored_damage: Option<String>,
     /// An incomplete last record that would be cut off, since it was never acknowledged.
     pub torn: Option<(PathBuf, LogEnd)>,
     /// Where transactions may be missing. In an ensemble the server would then copy all data from the leader.
@@ -246,16 +250,22 @@ pub(super) fn require_no_install(folders: &Folders) -> Result<(), StartError> {
 ///
 /// # Errors
 /// The start would fail.
-pub fn start(folders: &Folders) -> Result<StartFacts, StartError> {
+pub fn start(folders: &Folders, cfg: RecoveryCfg) -> Result<StartFacts, StartError> {
     require_no_install(folders)?;
     let (mut reader, mut check, mut tree) = open_newest(&folders.snapshots, &folders.logs, ReadAhead::Off)?;
+    let snapshot = reader.snapshot();
+    if cfg.trust_empty && has_only_a_whole_log(&folders.snapshots, &folders.logs)? {
+        // The server would first write a snapshot of the empty tree.
+        reader = LogReader::new(&folders.logs, Some(Zxid::ZERO), LogIndex::read(&folders.snapshots, &folders.logs)?)?;
+    }
+
     let mut replayed = 0;
     while let Some((txn, _)) = reader.next_txn(Repair::No)? {
         check.apply(&mut tree, &txn);
         replayed += 1;
     }
-    let (snapshot, last) = (reader.snapshot(), tree.applied());
-    if snapshot.is_none() {
+    let last = tree.applied();
+    if reader.snapshot().is_none() {
         require_no_history(&folders.snapshots)?;
     }
 
@@ -267,7 +277,23 @@ pub fn start(folders: &Folders) -> Result<StartFacts, StartError> {
     }
 
     let (digests, diverged) = (check.matches(), check.mismatch().map(|mismatch| mismatch.zxid));
-    let refusal = reader.check_digests(check.mismatch()).err();
+    let (refusal, ignored_damage) = match reader.check_digests(check.mismatch()) {
+        Ok(()) => (None, None),
+        Err(damage) if cfg.check_digests => (Some(damage), None),
+        Err(damage) => (None, Some(damage.fact())),
+    };
     let (torn, possible_damage) = (reader.torn().cloned(), reader.possible_damage().map(RecoveryError::fact));
-    Ok(StartFacts { snapshot, replayed, last, epochs, digests, diverged, refusal, torn, possible_damage, tree })
+    Ok(StartFacts {
+        snapshot,
+        replayed,
+        last,
+        epochs,
+        digests,
+        diverged,
+        refusal,
+        ignored_damage,
+        torn,
+        possible_damage,
+        tree,
+    })
 }

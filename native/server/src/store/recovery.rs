@@ -220,10 +220,7 @@ pub(super) fn require_no_history(snapshot_dir: &Path) -> Result<(), RecoveryErro
 /// # Errors
 /// A file can't be listed or written.
 pub fn trust_empty(dirs: &Dirs) -> Result<(), RecoveryError> {
-    // If the start of the log is missing, there was a snapshot, and recovery has to report its loss.
-    let is_whole = files::logs(&dirs.logs)?.first().is_some_and(|(first, _)| first.follows(Zxid::ZERO));
-    let has_state = !files::snapshots(&dirs.snapshots)?.is_empty() || install::pending(&dirs.snapshots)?.is_some();
-    if is_whole && !has_state && dirs.mismatch.is_none() {
+    if has_only_a_whole_log(&dirs.snapshots, &dirs.logs)? && dirs.mismatch.is_none() {
         warn!(
             "{}: there is no snapshot, so the log is applied to an empty tree. Remove snapshot.trust.empty=true now, \
              because this setting can hide the loss of a snapshot",
@@ -232,6 +229,14 @@ pub fn trust_empty(dirs: &Dirs) -> Result<(), RecoveryError> {
         snapshots::write(&dirs.snapshots, &Tree::new(), Compression::None)?;
     }
     Ok(())
+}
+
+/// Whether `snapshot.trust.empty` applies to these folders.
+pub(super) fn has_only_a_whole_log(snapshot_dir: &Path, log_dir: &Path) -> Result<bool, RecoveryError> {
+    // If the start of the log is missing, there was a snapshot, and recovery has to report its loss.
+    let is_whole = files::logs(log_dir)?.first().is_some_and(|(first, _)| first.follows(Zxid::ZERO));
+    let has_state = !files::snapshots(snapshot_dir)?.is_empty() || install::pending(snapshot_dir)?.is_some();
+    Ok(is_whole && !has_state)
 }
 
 /// Syncs all files before they are read. The server votes and acknowledges based on what it reads, so that has to be

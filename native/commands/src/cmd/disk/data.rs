@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
+use zebu_server::config_file::RecoveryCfg;
 use zebu_server::store::inspect::{self, Folders, LogFacts, SnapshotFacts, StartError, StartFacts};
 use zebu_server::support::files;
 
@@ -48,13 +49,15 @@ pub(super) fn execute(out: &mut dyn Write, args: Args) -> Result<CheckStatus, Fa
     location.require_whole().map_err(|e| e.to_string())?;
 
     // Apache's server leaves no marker that would prove it.
-    if location.retain.is_none() && files::logs(&location.folders.logs).is_ok_and(|all| all.is_empty()) {
+    if location.config.is_none() && files::logs(&location.folders.logs).is_ok_and(|all| all.is_empty()) {
         say_error!("zebu data: found no log; if the server has a dataLogDir, give its zoo.cfg");
     }
-    verify(out, &location.folders, json)
+
+    let cfg = location.config.as_deref().map(RecoveryCfg::read).transpose().map_err(|e| e.to_string())?;
+    verify(out, &location.folders, cfg.unwrap_or_default(), json)
 }
 
-fn verify(out: &mut dyn Write, folders: &Folders, json: bool) -> Result<CheckStatus, Failed> {
+fn verify(out: &mut dyn Write, folders: &Folders, cfg: RecoveryCfg, json: bool) -> Result<CheckStatus, Failed> {
     let in_use = folders.in_use();
     let snapshots = files::snapshots(&folders.snapshots).map_err(|e| e.to_string())?;
     let logs = files::logs(&folders.logs).map_err(|e| e.to_string())?;
@@ -77,7 +80,7 @@ fn verify(out: &mut dyn Write, folders: &Folders, json: bool) -> Result<CheckSta
         bar.inc(1);
     }
     bar.set_message("recovery");
-    let start = try_start(folders)?;
+    let start = try_start(folders, cfg)?;
     bar.finish_and_clear();
     sound &= start.as_ref().is_ok_and(|start| start.diverged.is_none() && start.possible_damage.is_none());
     if json {
@@ -101,10 +104,10 @@ fn verify(out: &mut dyn Write, folders: &Folders, json: bool) -> Result<CheckSta
 }
 
 /// Tries again if a purge has removed files meanwhile.
-fn try_start(folders: &Folders) -> Result<Result<StartFacts, StartError>, Failed> {
+fn try_start(folders: &Folders, cfg: RecoveryCfg) -> Result<Result<StartFacts, StartError>, Failed> {
     for _ in 0..MAX_ATTEMPTS {
         let logs = files::logs(&folders.logs).map_err(|e| e.to_string())?;
-        let start = inspect::start(folders);
+        let start = inspect::start(folders, cfg);
         if start.is_ok() || !logs.iter().any(|(_, file)| is_gone(file)) {
             return Ok(start);
         }
@@ -142,7 +145,9 @@ fn start_text(start: &Result<StartFacts, StartError>) -> String {
              standalone server would start without the missing transactions"
         );
     }
-    if let Some(zxid) = start.diverged {
+    if let Some(fact) = &start.ignored_damage {
+        text += &format!("\nthe server only starts because of digest.enabled=false: {fact}");
+    } else if let Some(zxid) = start.diverged {
         text += &format!(
             "\ndigest mismatch starting at transaction {}: no file is missing here, so the leader of that epoch had \
              other data",

@@ -16,6 +16,8 @@ const MAX_CONFIG: u64 = 1 << 20;
 #[derive(Debug)]
 pub struct Location {
     pub folders: Folders,
+    /// The `zoo.cfg`, if one was given.
+    pub config: Option<PathBuf>,
     /// `autopurge.snapRetainCount`, if a `zoo.cfg` was given.
     pub retain: Option<usize>,
 }
@@ -73,7 +75,7 @@ impl Location {
         if Folders::find(path, None).is_err() && path.join("zoo.cfg").is_file() {
             return Location::of_home(path, log_dir);
         }
-        Ok(Location { folders: Folders::find(path, log_dir)?, retain: None })
+        Ok(Location { folders: Folders::find(path, log_dir)?, config: None, retain: None })
     }
 
     /// In a copy of a server's directory, the `zoo.cfg` still names the original. That must not be touched.
@@ -88,7 +90,8 @@ impl Location {
         }
 
         let own_logs = find_inside(dir, &logs);
-        Ok(Location { folders: Folders::find(&own_data, log_dir.or(own_logs.as_deref()))?, retain: Some(retain) })
+        let folders = Folders::find(&own_data, log_dir.or(own_logs.as_deref()))?;
+        Ok(Location { folders, config: Some(file), retain: Some(retain) })
     }
 
     fn of_config(file: &Path, log_dir: Option<&Path>) -> Result<Location, LocationError> {
@@ -103,7 +106,7 @@ impl Location {
             Some(given) => Folders::find(given, None)?.logs,
             None => folder("dataLogDir", logs)?,
         };
-        Ok(Location { folders: Folders { snapshots, logs }, retain: Some(retain) })
+        Ok(Location { folders: Folders { snapshots, logs }, config: Some(file.into()), retain: Some(retain) })
     }
 
     /// Fails if the folders show that the server's snapshots or logs are somewhere else.

@@ -1,9 +1,11 @@
 //! Files that were removed, or have lost their end.
 
 use super::*;
+use crate::config_file::RecoveryCfg;
 use crate::store::damaged_recovery::recover_in_ensemble;
 use crate::store::inspect;
 use crate::store::log::LogWriter;
+use crate::store::recovery;
 use zebu_protocol::disk_integrity::DiskIntegrity;
 
 fn as_member(disk: &Disk) -> Recovered {
@@ -11,7 +13,7 @@ fn as_member(disk: &Disk) -> Recovered {
 }
 
 fn verifies(disk: &Disk) -> bool {
-    inspect::start(&disk.folders()).is_ok_and(|start| start.refusal.is_none())
+    inspect::start(&disk.folders(), RecoveryCfg::default()).is_ok_and(|start| start.refusal.is_none())
 }
 
 #[test]
@@ -39,6 +41,31 @@ fn after_the_loss_of_any_file_a_server_has_everything_or_knows_of_the_damage() {
             for _ in 0..2 {
                 assert_eq!(as_member(&disk).integrity, expected, "{name}, {snapshot:?}");
             }
+        }
+    }
+}
+
+#[test]
+fn a_check_foresees_the_start_with_all_settings() {
+    let (whole, _) = three_epochs();
+    whole.forget_index();
+
+    for lost in ["snapshot.0", "log.100000001", "log.200000001", "snapshot.0 log.100000001", "snapshot.0 log.200000001"]
+    {
+        for (trust_empty, check_digests) in [(false, false), (false, true), (true, false), (true, true)] {
+            let disk = whole.copy();
+            lost.split(' ').for_each(|name| fs::remove_file(disk.dir().join(name)).expect("removed"));
+            let cfg = RecoveryCfg { trust_empty, check_digests };
+            let checked = inspect::start(&disk.folders(), cfg).ok().filter(|start| start.refusal.is_none());
+
+            let dirs = disk.open();
+            if trust_empty {
+                recovery::trust_empty(&dirs).expect("written");
+            }
+            let started = recover(&dirs, &Metrics::new(), ServerMode::Standalone, check_digests).ok();
+
+            let expected = started.map(|found| tree_of(&found).digest());
+            assert_eq!(checked.map(|start| start.tree.digest()), expected, "{lost}, {cfg:?}");
         }
     }
 }
@@ -100,7 +127,7 @@ fn a_leader_with_other_data_does_not_make_complete_files_count_as_damaged() {
     for _ in 0..2 {
         assert_eq!(as_member(&disk).integrity, DiskIntegrity::Intact);
     }
-    assert_eq!(inspect::start(&disk.folders()).expect("starts").diverged, Some(at(4, 1)));
+    assert_eq!(inspect::start(&disk.folders(), RecoveryCfg::default()).expect("starts").diverged, Some(at(4, 1)));
 }
 
 #[test]
