@@ -118,6 +118,19 @@ class OneContainer(ContainerTest):
             for path in paths:
                 shutil.rmtree(self.server.volumes.pop(path))
 
+    def test_restored_data_starts_beside_a_new_volume_for_the_log(self):
+        config, backup = "/etc/zebu/zoo.cfg", "/logs/monday.snapshot"
+        self.server.mount("/logs")
+        data = self.server.mount("/data")
+        self.run_once("create", "/kept")
+        self.run_command("backup", backup, f"--from={config}")
+        shutil.rmtree(data / "version-2")
+        self.run_command("restore", backup, config)
+
+        self.server.mount("/datalog")
+        self.run_once("create", "/kept/later")
+        self.run_once("get", "/kept/later")
+
     def test_variables_apply_at_each_start(self):
         config = self.server.mount("/conf") / "zoo.cfg"
         self.server.environment = {"ZOO_STANDALONE_ENABLED": "false", "ZOO_4LW_COMMANDS_WHITELIST": "*"}
