@@ -13,6 +13,7 @@ import threading
 import time
 
 import yaml
+from command_line import zebu_result
 from ensemble import PATIENCE, Ensemble, EnsembleTest, Server, end_with_parent, free_ports, wait_for
 from raw import CLOSE, RawClient
 from slow_disk import EnsembleWithSwitches
@@ -73,8 +74,14 @@ class Readiness(HealthTest):
         expected = (503, "not ready: the disk completes no writes\n")
         wait_for("it notices", lambda: ask(server.metrics_port, "/ready") == expected)
 
+        checks = [("status", server.address), ("probe", server.config)]
+        for code, text in (zebu_result(*check) for check in checks):
+            self.assertEqual((code, "hangs" in text), (1, True), text)
+        self.assertEqual(zebu_result("status", "--alive", server.address)[0], 0, "a restart would not help")
+
         (server.folder / "hung").unlink()
         wait_for("it is ready again", lambda: ask(server.metrics_port, "/ready") == (200, "ready\n"))
+        self.assertEqual([zebu_result(*check)[0] for check in checks], [0, 0])
 
 
 class Proxy:

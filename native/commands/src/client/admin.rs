@@ -105,6 +105,7 @@ impl Admin {
             latency: Latency { min: stats.min_latency, average: stats.avg_latency, max: stats.max_latency },
             znodes: answer.node_count,
             version: ServerStatus::short_version(&answer.version),
+            is_disk_hung: false,
         })
     }
 }

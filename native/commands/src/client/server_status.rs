@@ -34,6 +34,8 @@ pub struct ServerStatus {
     pub latency: Latency,
     pub znodes: u64,
     pub version: String,
+    /// Whether it says that its disk hangs, so that it takes no writes and no new sessions. Only Zebu's `srvr` does.
+    pub is_disk_hung: bool,
 }
 
 /// Response times in milliseconds, since the start or the last reset of the statistics.
@@ -146,6 +148,7 @@ fn fields(text: &str) -> Option<ServerStatus> {
         },
         znodes: field("Node count:")?.parse().ok()?,
         version: ServerStatus::short_version(field("Zookeeper version:")?),
+        is_disk_hung: field("Disk:") == Some("hung"),
     })
 }
 
@@ -212,6 +215,7 @@ mod tests {
             latency: Latency { min: 0, average: 1.5, max: 17 },
             znodes: 20,
             version: "3.8.4-9316c2a7a97e1666d8f4593f34dd6fc36ecc436c".into(),
+            is_disk_hung: false,
         };
         assert_eq!(APACHE.parse(), Ok(expected));
     }

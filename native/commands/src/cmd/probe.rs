@@ -23,8 +23,8 @@ pub struct Args {
 }
 
 const AFTER_HELP: &str = "\
-The exit code is 0 if the server serves clients, otherwise 1. If the server has only a TLS port, this command just checks
-that the port is open. Use `zebu status` with a certificate to check more.";
+The exit code is 0 if the server serves clients and its disk doesn't hang, otherwise 1. If the server has only a TLS
+port, this command just checks that the port is open. Use `zebu status` with a certificate to check more.";
 
 #[derive(Debug, thiserror::Error)]
 enum ProbeError {
@@ -34,6 +34,8 @@ enum ProbeError {
     NoPort,
     #[error("{0}: {1}")]
     Status(HostPort, StatusError),
+    #[error("{0}: the disk hangs, so writes and new sessions wait; check the disks of dataDir and dataLogDir")]
+    DiskHung(HostPort),
     #[error("{0}: down: {1}")]
     Closed(HostPort, io::Error),
     #[error("can't start the async runtime: {0}")]
@@ -56,7 +58,7 @@ fn probe(args: &Args) -> Result<(), ProbeError> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(ProbeError::Runtime)?;
 
     if let Some(plain) = address(cfg.client_host, cfg.client_port) {
-        return runtime.block_on(serves(plain.clone())).map_err(|error| ProbeError::Status(plain, error));
+        return runtime.block_on(serves(plain));
     }
 
     let secure = cfg.secure.and_then(|secure| address(secure.host, secure.port)).ok_or(ProbeError::NoPort)?;
@@ -67,9 +69,13 @@ fn address(host: Option<String>, port: Option<u16>) -> Option<HostPort> {
     Some(HostPort { host: host.unwrap_or_else(|| "127.0.0.1".into()), port: port.filter(|port| *port != 0)? })
 }
 
-async fn serves(address: HostPort) -> Result<(), StatusError> {
-    let status = ServerStatus::ask_briefly(address, None, TIMEOUT).await?;
-    if status.role == Role::ReadOnly { Err(StatusError::NotServing) } else { Ok(()) }
+async fn serves(address: HostPort) -> Result<(), ProbeError> {
+    match ServerStatus::ask_briefly(address.clone(), None, TIMEOUT).await {
+        Ok(status) if status.role == Role::ReadOnly => Err(ProbeError::Status(address, StatusError::NotServing)),
+        Ok(status) if status.is_disk_hung => Err(ProbeError::DiskHung(address)),
+        Ok(_) => Ok(()),
+        Err(error) => Err(ProbeError::Status(address, error)),
+    }
 }
 
 async fn is_open(address: &HostPort) -> io::Result<()> {

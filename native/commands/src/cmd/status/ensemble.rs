@@ -25,6 +25,7 @@ impl EnsembleStatus {
     pub fn is_healthy(&self) -> bool {
         let serves = |status: &Result<ServerStatus, StatusError>| {
             status.as_ref().is_ok_and(|status| match status.role {
+                _ if status.is_disk_hung => false,
                 Role::Leader | Role::Follower | Role::Observer => true,
                 Role::Standalone => self.servers.len() == 1,
                 Role::ReadOnly => false,
@@ -66,6 +67,7 @@ impl EnsembleStatus {
                 "latencyMs": { "min": s.latency.min, "average": s.latency.average, "max": s.latency.max },
                 "znodes": s.znodes,
                 "version": s.version,
+                "diskHung": s.is_disk_hung,
             }),
             Err(error) => json!({ "server": host.to_string(), "error": error.to_string() }),
         };
@@ -130,6 +132,9 @@ impl EnsembleStatus {
             if self.servers.len() > 1 && status.as_ref().is_ok_and(|status| status.role == Role::Standalone) {
                 let _ = write!(text, ". {host} is standalone, so it shares no data with the others");
             }
+            if status.as_ref().is_ok_and(|status| status.is_disk_hung) {
+                let _ = write!(text, ". The disk of {host} hangs, so writes and new sessions wait; check that disk");
+            }
         }
         text
     }
@@ -148,7 +153,16 @@ mod tests {
     fn server(role: Role, zxid: i64) -> Result<ServerStatus, StatusError> {
         let latency = Latency { min: 0, average: 0.4, max: 12 };
         let version = "3.8.0".into();
-        Ok(ServerStatus { role, zxid: Zxid(zxid), connections: 1, sessions: Some(2), latency, znodes: 5, version })
+        Ok(ServerStatus {
+            role,
+            zxid: Zxid(zxid),
+            connections: 1,
+            sessions: Some(2),
+            latency,
+            znodes: 5,
+            version,
+            is_disk_hung: false,
+        })
     }
 
     fn ensemble(servers: Vec<Result<ServerStatus, StatusError>>) -> EnsembleStatus {

@@ -62,7 +62,7 @@ Columns:
   CONNECTIONS   client connections of this server
   AVG/MAX MS    average and maximum response time since the server started, in milliseconds
 
-The exit code is 0 if all servers serve clients and agree on the leader, otherwise 1.
+The exit code is 0 if all servers serve clients, agree on the leader and report no hung disk, otherwise 1.
 With --can-stop it is 0 for yes, 1 for no, and 3 if the answer is unknown.";
 
 /// The exit code if `--can-stop` has no answer. 2 is for mistakes in the command.

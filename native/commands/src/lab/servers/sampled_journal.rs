@@ -181,7 +181,16 @@ mod tests {
         for (second, (role, epoch, counter, uncommitted)) in (0..).zip(samples) {
             let (zxid, latency) = (Zxid::new(Epoch(epoch), counter), Latency { min: 0, average: 0.0, max: 0 });
             let version = String::new();
-            let status = ServerStatus { role, zxid, connections: 0, sessions: None, latency, znodes: 0, version };
+            let status = ServerStatus {
+                role,
+                zxid,
+                connections: 0,
+                sessions: None,
+                latency,
+                znodes: 0,
+                version,
+                is_disk_hung: false,
+            };
             sampled.add(&Some(Ok(status)), Some(uncommitted), second * 1000, false);
         }
         Chronicle::of([sampled.journal].iter(), None).incidents
@@ -201,7 +210,16 @@ mod tests {
         let status = |role, epoch| {
             let (zxid, latency) = (Zxid::new(Epoch(epoch), 0), Latency { min: 0, average: 0.0, max: 0 });
             let version = String::new();
-            Some(Ok(ServerStatus { role, zxid, connections: 0, sessions: None, latency, znodes: 0, version }))
+            Some(Ok(ServerStatus {
+                role,
+                zxid,
+                connections: 0,
+                sessions: None,
+                latency,
+                znodes: 0,
+                version,
+                is_disk_hung: false,
+            }))
         };
 
         let mut sampled = SampledJournal::new(ServerId(1), 0);

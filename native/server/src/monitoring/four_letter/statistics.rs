@@ -10,7 +10,7 @@ use zebu_protocol::id::ClientConnId;
 
 /// The server's statistics.
 pub fn srvr(context: &ServerContext, serving: &Serving) -> String {
-    format!("{}{}", head(serving), lines(&context.statistics(serving)))
+    format!("{}{}{}", head(serving), lines(&context.statistics(serving)), disk(context))
 }
 
 /// The server's statistics and the connections.
@@ -20,7 +20,7 @@ pub fn stat(context: &ServerContext, serving: &Serving, asking: ClientConnId) ->
         connections::brief(&mut out, &connection);
         out.push('\n');
     }
-    out + "\n" + &lines(&context.statistics(serving))
+    out + "\n" + &lines(&context.statistics(serving)) + disk(context)
 }
 
 /// Resets the server's statistics.
@@ -32,6 +32,11 @@ pub fn reset(context: &ServerContext) -> String {
 fn head(serving: &Serving) -> String {
     let read_only = "READ-ONLY mode; serving only read-only clients\n";
     format!("Zookeeper version: {}\n{}", version(), if serving.is_read_only() { read_only } else { "" })
+}
+
+/// Health checks only get `srvr` by default. A healthy server has no such line, so it answers as Apache's does.
+fn disk(context: &ServerContext) -> &'static str {
+    if context.disk.hangs() { "Disk: hung\n" } else { "" }
 }
 
 fn lines(s: &Statistics) -> String {
