@@ -39,16 +39,17 @@ groups:
         annotations:
           summary: >-
             Not all voters follow the leader {{ $labels.instance }}. Find the missing one with zebu status.
-      # This also covers observers.
+      # This also covers observers. A server in read-only mode has znode_count.
       - alert: ZooKeeperServerLeftOut
         expr: |
-          (quorum_size{job=~"(zebu|zookeeper).*"} unless znode_count) and on (job) leader_uptime
+          (quorum_size{job=~"(zebu|zookeeper).*"} unless (znode_count unless read_only_mode == 1))
+            and on (job) leader_uptime
         for: 10m
         labels:
           severity: warning
         annotations:
           summary: >-
-            {{ $labels.instance }} runs, but doesn't follow the leader and serves no clients. Its log says why.
+            {{ $labels.instance }} runs, but doesn't follow the leader and takes no writes. Its log says why.
       - alert: ZooKeeperFrequentElections
         expr: |
           (increase(looking_count_total{job=~"(zebu|zookeeper).*"}[15m])

@@ -17,7 +17,7 @@ from command_line import zebu_result
 from ensemble import PATIENCE, Ensemble, EnsembleTest, Server, end_with_parent, free_ports, wait_for
 from raw import CLOSE, RawClient
 from slow_disk import EnsembleWithSwitches
-from test_operator import OPERATED
+from test_operator import OPERATED, scrape
 
 PACKAGING = pathlib.Path(__file__).resolve().parents[3] / "packaging"
 
@@ -58,8 +58,10 @@ class Readiness(HealthTest):
 
         for server in ensemble.start().servers.values():
             self.expect(server, 200, "ready")
+            self.assertEqual(scrape(server)["read_only_mode"], 0)
         ensemble[1].kill()
         self.expect(ensemble[2], 503, "read-only")
+        self.assertEqual(scrape(ensemble[2])["read_only_mode"], 1)
 
     def test_a_leader_that_takes_no_clients_is_not_ready(self):
         ensemble = self.create(2, leaderServes="no", **OPERATED).start()

@@ -37,6 +37,9 @@ impl ServerContext {
         }
 
         let Some(serving) = self.serving() else { return out };
+        let help = "1 while this server only serves reads because it has no leader, otherwise 0.";
+        out.gauge("read_only_mode", usize::from(serving.is_read_only()), help);
+
         self.tree.read(|state| report_tree(state, &mut out));
         if let Some(local) = self.inspect(|server| server.service().local_sessions().len()).await {
             out.gauge("local_sessions", local, "Sessions that only this server knows.");
