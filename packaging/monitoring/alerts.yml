@@ -78,6 +78,17 @@ groups:
         annotations:
           summary: >-
             The disk of {{ $labels.instance }} has completed no write for minutes. Repair it, or stop this server.
+      # Files are also missing for a moment while the server replaces them.
+      - alert: ZooKeeperFilesMissing
+        expr: |
+          data_files_missing{job=~"(zebu|zookeeper).*"} == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            {{ $labels.instance }} has lost data files. Don't restart it, and run zebu backup. Then send hlth to its
+            client port, and its log says what to do.
       # A server without writes needs no new snapshot, so the age alone means nothing.
       - alert: ZooKeeperSnapshotOld
         expr: |

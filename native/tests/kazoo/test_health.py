@@ -86,6 +86,25 @@ class Readiness(HealthTest):
         self.assertEqual([zebu_result(*check)[0] for check in checks], [0, 0])
 
 
+class MissingFiles(HealthTest):
+    def test_a_metric_shows_each_removed_file(self):
+        server = self.create(3, **OPERATED).start().leader()
+        self.ensemble.client(server).create("/a")
+        folder = server.folder / "version-2"
+        wait_for("it has a log", lambda: list(folder.glob("log.*")))
+
+        for pattern in ("log.*", "snapshot.*", "acceptedEpoch", "currentEpoch", "zebu.server"):
+            file = max(folder.glob(pattern))
+            self.assertEqual(self.is_missing(server), 0)
+            moved = file.rename(server.folder / "moved")
+            self.assertEqual(self.is_missing(server), 1, file.name)
+            moved.rename(file)
+
+    def is_missing(self, server):
+        """A disk that doesn't respond in time gives no value."""
+        return wait_for("a value", lambda: [v for name, v in scrape(server).items() if name == "data_files_missing"])[0]
+
+
 class Proxy:
     """Like HAProxy while it retries, it keeps a connection open that it can't pass on."""
 

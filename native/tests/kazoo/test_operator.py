@@ -71,7 +71,7 @@ GAUGES = """
     inline_connections znode_counters_high znode_counter_max unsynced_bytes snapshot_pending last_snapshot_age_seconds
     outstanding_tls_handshake connection_drop_probability process_open_fds process_max_fds process_start_time_seconds
     process_resident_memory_bytes process_virtual_memory_bytes
-    memory_limit_bytes next_snapshot_bytes refusing_growth read_only_mode
+    memory_limit_bytes next_snapshot_bytes refusing_growth read_only_mode data_files_missing
 """.split()
 LEADERS = """
     learners synced_followers synced_non_voting_followers synced_observers pending_syncs leader_uptime

@@ -152,6 +152,11 @@ impl DiskCheck {
         checking.await.unwrap_or(Disk::Fails)
     }
 
+    /// Whether a file that the next start needs is gone, or can't be looked for. This writes and logs nothing.
+    pub fn lacks_files(&self, snapshot: Option<Zxid>) -> bool {
+        self.find_files(snapshot).is_err()
+    }
+
     fn find_files(&self, snapshot: Option<Zxid>) -> Result<(), Problem> {
         let mut needed = vec![self.snapshot_dir.join(dir_marker::NAME), self.log_dir.join(dir_marker::NAME)];
         needed.extend_from_slice(&self.state.lock().epoch_files);

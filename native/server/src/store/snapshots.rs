@@ -100,6 +100,11 @@ impl LastSnapshot {
         *self.newest.lock()
     }
 
+    /// Its zxid, if the server has found or written a file.
+    pub fn on_disk(&self) -> Option<Zxid> {
+        Some(self.get()).filter(|(_, written)| *written > 0).map(|(zxid, _)| zxid)
+    }
+
     /// Records whether the next one is due or is being written.
     pub fn set_pending(&self, is_pending: bool) {
         self.is_pending.store(is_pending, Relaxed);

@@ -34,7 +34,7 @@ impl ServerContext {
     }
 
     async fn check(self: &Arc<Self>) -> Checkup {
-        let snapshot = Some(self.last_snapshot.get()).filter(|(_, written)| *written > 0).map(|(zxid, _)| zxid);
+        let snapshot = self.last_snapshot.on_disk();
         let (disk, links, is_leader_silent, learners) =
             tokio::join!(self.disk_check.run(snapshot), self.try_links(), self.is_leader_silent(), self.learners());
 

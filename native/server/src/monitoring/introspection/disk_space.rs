@@ -1,4 +1,4 @@
-//! The free space on the disks of the data, and the space of data that was set aside.
+//! The metrics that need the disks: their free space, the space of data that was set aside, and missing files.
 
 use super::background::SPACE;
 use crate::context::ServerContext;
@@ -27,11 +27,15 @@ pub(super) async fn write_to(context: &Arc<ServerContext>, out: &mut Report) {
     context.space.write_to(out);
 
     let measuring = SPACE.run(context, |context| {
-        [("datadir", measure(&context.cfg.data_dir)), ("logdir", measure(&context.cfg.data_log_dir))]
+        let disks = [("datadir", measure(&context.cfg.data_dir)), ("logdir", measure(&context.cfg.data_log_dir))];
+        (disks, context.disk_check.lacks_files(context.last_snapshot.on_disk()))
     });
-    let Ok(disks) = timeout(DISK_TIMEOUT, measuring).await else {
+    let Ok((disks, lacks_files)) = timeout(DISK_TIMEOUT, measuring).await else {
         return debug!("can't measure the free space: a disk doesn't respond");
     };
+
+    let help = "1 if the server can't find a file that its next start needs, otherwise 0.";
+    out.gauge("data_files_missing", usize::from(lacks_files), help);
 
     for (key, measured) in disks {
         match measured {
