@@ -35,6 +35,12 @@ pub fn of_content(path: &str, data: Option<&[u8]>) -> u32 {
     crc.finalize()
 }
 
+/// Like [`of_content`], with the path in ASCII. `None` if that is the same.
+pub(super) fn of_ascii_content(path: &str, data: Option<&[u8]>) -> Option<u32> {
+    let in_ascii = || path.chars().map(|c| if c.is_ascii() { c } else { '?' }).collect::<String>();
+    (!path.is_ascii()).then(|| of_content(&in_ascii(), data))
+}
+
 /// The digest of a node: its Stat added to the CRC `content` (see [`of_content`]).
 pub fn of_node(content: u32, stat: &StatPersisted) -> u32 {
     let longs = [stat.czxid.0, stat.mzxid.0, stat.pzxid.0, stat.ctime, stat.mtime];
@@ -66,12 +72,7 @@ impl Sum {
     /// The digest of one node.
     pub fn of_node(path: &str, data: Option<&[u8]>, stat: &StatPersisted) -> Sum {
         let utf8 = i64::from(of_node(of_content(path, data), stat));
-        if path.is_ascii() {
-            return Sum { utf8, ascii_offset: 0 };
-        }
-
-        let in_ascii: String = path.chars().map(|c| if c.is_ascii() { c } else { '?' }).collect();
-        let ascii = i64::from(of_node(of_content(&in_ascii, data), stat));
+        let ascii = of_ascii_content(path, data).map_or(utf8, |content| of_node(content, stat).into());
         Sum { utf8, ascii_offset: ascii - utf8 }
     }
 

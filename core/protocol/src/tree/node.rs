@@ -158,6 +158,8 @@ struct Extra {
     data: Bytes,
     /// [`digest::of_content`] of the path and this data.
     content: u32,
+    /// [`digest::of_ascii_content`] of them, or else 0.
+    ascii_content: u32,
     /// [`Node::digest`], if the data is here.
     digest: u32,
     pzxid: Zxid,
@@ -337,7 +339,14 @@ impl Node {
         if self.path_bytes().is_ascii() {
             return 0;
         }
-        Sum::of_node(self.path(), self.data_slice(), &self.stored_stat()).ascii_offset
+
+        let stat = self.stored_stat();
+        match (self.data, &self.extra) {
+            (DataPlace::Extra, Some(extra)) => {
+                i64::from(digest::of_node(extra.ascii_content, &stat)) - i64::from(extra.digest)
+            }
+            _ => Sum::of_node(self.path(), self.data_slice(), &stat).ascii_offset,
+        }
     }
 
     /// [`Node::content`] and [`Node::digest`].
@@ -416,6 +425,7 @@ impl Node {
             Some((data, Err(_))) => {
                 let extra = self.extra_mut();
                 extra.content = digest::of_content(path, Some(data));
+                extra.ascii_content = digest::of_ascii_content(path, Some(data)).unwrap_or_default();
                 // A slice would keep its whole multi or snapshot in memory.
                 extra.data = overwrite(old, data);
                 DataPlace::Extra
@@ -531,10 +541,14 @@ mod tests {
             let before = Sum::of_node("/é", first.as_deref(), &stat);
             data_set(&mut stat, 1, Zxid(6), 8);
             let moved = node.set_data("/é", second.as_ref(), |own| *own = stat);
-            assert_eq!(before + moved, node.sum());
+            assert_eq!([before + moved, node.sum()], [Sum::of_node("/é", second.as_deref(), &stat); 2]);
             assert_eq!((node.path(), node.data_slice(), node.data_now()), ("/é", second.as_deref(), second.clone()));
             assert_eq!((node.data(), node.persisted(), node.stored_stat()), (second.as_ref(), &stat, stat));
             assert_eq!(node.digest(), digest::of_node(digest::of_content("/é", second.as_deref()), &stat));
+
+            let before = node.sum();
+            child_created(&mut stat, 1, Zxid(7));
+            assert_eq!(before + node.update_stat(|own| *own = stat), Sum::of_node("/é", second.as_deref(), &stat));
         }
     }
 
