@@ -38,7 +38,10 @@ pub enum PastStateError {
     #[error(transparent)]
     Start(#[from] StartError),
     /// There is nothing to apply the log to.
-    #[error("{}: there is no valid snapshot; use the directory of another server", .0.display())]
+    #[error(
+        "{}: there is no valid snapshot; use the directory of another server. For data of ZooKeeper 3.4, see \"A log \
+         without a snapshot\" in docs/data.md", .0.display()
+    )]
     NoSnapshot(PathBuf),
     /// The folder was set aside after a routine failure.
     #[error(
