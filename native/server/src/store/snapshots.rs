@@ -370,6 +370,8 @@ pub(super) fn is_intact(path: &Path, compression: Compression) -> bool {
     let why = match content(path, compression).and_then(snapshot_checksum::is_right) {
         Ok(true) => return true,
         Ok(false) => "its checksum is wrong".to_string(),
+        // Another purge has removed it meanwhile, or the leader's state has replaced it.
+        Err(error) if error.kind() == io::ErrorKind::NotFound && !path.is_symlink() => return false,
         Err(error) => error.to_string(),
     };
     warn!("{} is damaged, so a purge doesn't count it: {why}", path.display());
