@@ -87,8 +87,8 @@ groups:
           severity: critical
         annotations:
           summary: >-
-            {{ $labels.instance }} has lost data files. Don't restart it, and run zebu backup. Then send hlth to its
-            client port, and its log says what to do.
+            {{ $labels.instance }} has lost data files. A restart may lose data, so first follow
+            "Removed files" in docs/operations.md.
       # A server without writes needs no new snapshot, so the age alone means nothing.
       - alert: ZooKeeperSnapshotOld
         expr: |

@@ -271,3 +271,21 @@ class Backups(BackupTest):
         self.assertEqual(status, 200)
         self.restart(ensemble)
         self.assert_has(ensemble, expected)
+
+    def test_a_server_without_its_directory_gives_a_backup_and_warns_of_an_empty_start(self):
+        ensemble, restored = self.new(1).start(), self.new(1)
+        server, client = ensemble[1], ensemble.client()
+        shutil.rmtree(server.folder / "version-2")
+        client.create("/only-in-memory")
+        expected = znodes(ensemble, server)
+
+        self.assertIn("lacks_files", server.four_letters("hlth"))
+        server.wait_for_log('first follow "Removed files"')
+        self.zebu("restore", self.backup(server)[0], restored[1].config)
+        self.assert_has(restored.start(), expected)
+
+        ask_http(server.admin_port, "/commands/snapshot?streaming=false", "GET", {"Authorization": "ip"})
+        client.create_async("/needs-a-new-log")
+        self.assertEqual(server.process.wait(PATIENCE), 3)
+        server.kill()
+        self.assertIn("may start empty", server.log.read_text())

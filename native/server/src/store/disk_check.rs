@@ -60,9 +60,8 @@ struct State {
 
 #[derive(Debug, thiserror::Error)]
 enum Problem {
-    #[error("{}: the file was removed or replaced while the server runs. Before a restart, save the data with \
-             `zebu backup`, and request a snapshot with /commands/snapshot?streaming=false. If the other servers have a \
-             leader, you can instead start this one with an empty data directory", .0.display())]
+    #[error("{}: the file was removed or replaced while the server runs. A restart may lose data, so first \
+             follow \"Removed files\" in docs/operations.md", .0.display())]
     Missing(PathBuf),
     #[error("{}: less than 2 MiB are free. Free some space, or the server stops at its next new file", .0.display())]
     NearlyFull(PathBuf),

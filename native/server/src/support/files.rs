@@ -33,6 +33,9 @@ impl FileError {
             "free some space, then start this server again"
         } else if self.is_denied() {
             "give the directory and its files to the server's user, for example with chown -R"
+        } else if self.error.kind() == io::ErrorKind::NotFound {
+            "put the files back, or mount their disk. Without them this server may start empty, so first see \"Removed \
+             files\" in docs/operations.md"
         } else {
             "check the disk, then start this server again; it continues from the data that was synced to disk"
         }
