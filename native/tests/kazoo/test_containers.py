@@ -131,6 +131,24 @@ class OneContainer(ContainerTest):
         self.run_once("create", "/kept/later")
         self.run_once("get", "/kept/later")
 
+    def test_a_restore_without_the_volume_of_the_log_is_not_undone(self):
+        config, backup = "/etc/zebu/zoo.cfg", "/data/monday.snapshot"
+        data, log = self.server.mount("/data"), self.server.mount("/datalog")
+        self.run_once("create", "/kept")
+        self.run_command("backup", backup, f"--from={config}")
+        self.run_once("delete", "/kept")
+
+        shutil.rmtree(data / "version-2")
+        del self.server.volumes["/datalog"]
+        self.run_command("restore", backup, config)
+        self.server.mount("/datalog")
+        self.expect_refusal("from before the restore", code=3)
+
+        for volume in (data, log):
+            shutil.rmtree(volume / "version-2")
+        self.run_command("restore", backup, config)
+        self.run_once("get", "/kept")
+
     def test_variables_apply_at_each_start(self):
         config = self.server.mount("/conf") / "zoo.cfg"
         self.server.environment = {"ZOO_STANDALONE_ENABLED": "false", "ZOO_4LW_COMMANDS_WHITELIST": "*"}

@@ -5,6 +5,7 @@
 //!
 //! Apache's server ignores this file.
 
+use super::backup::SKIPPED_EPOCHS;
 use super::epochs;
 use crate::support::entropy;
 use crate::support::files::{self, FileError, WholeFile};
@@ -59,6 +60,13 @@ pub enum MarkerError {
         folder = folder.display(), mark = mark.display()
     )]
     Unmarked { folder: PathBuf, mark: PathBuf },
+    /// The restore didn't see the folder of the log.
+    #[error(
+        "{logs}: this log is from before the restore into {snapshots}, and would undo it. Move both directories away, \
+         and restore the backup again with this dataLogDir mounted and set",
+        logs = logs.display(), snapshots = snapshots.display()
+    )]
+    LogBeforeRestore { logs: PathBuf, snapshots: PathBuf },
 }
 
 /// The content of a folder's marker file.
@@ -115,6 +123,11 @@ fn has_history(dir: &Path) -> Result<bool, FileError> {
     Ok(newest.is_some_and(|(zxid, ..)| zxid > Zxid::ZERO) || !matches!(current, Ok(None | Some(Epoch(0)))))
 }
 
+/// Whether a backup was restored there, and no epoch has begun since. Such data has no log.
+fn is_just_restored(dir: &Path) -> bool {
+    epochs::both_if_valid(dir).is_some_and(|(accepted, current)| accepted.0 - current.0 >= SKIPPED_EPOCHS)
+}
+
 fn has_files(dir: &Path) -> Result<bool, FileError> {
     let epochs = [epochs::ACCEPTED, epochs::CURRENT].iter().any(|name| dir.join(name).exists());
     Ok(epochs || !files::data_files(dir)?.is_empty())
@@ -146,6 +159,9 @@ pub fn check_two(snapshots: &Path, logs: &Path, id: ServerId) -> Result<Option<M
         |folder: &Path, beside: &Path| Err(MarkerError::Unmarked { folder: folder.into(), mark: beside.join(NAME) });
     match (read(snapshots, id)?, read(logs, id)?) {
         (Some(Mark { pair: Some(one) }), Some(Mark { pair: Some(other) })) if one == other => return Ok(None),
+        (Some(Mark { pair: None }), _) if is_just_restored(snapshots) && !files::logs(logs)?.is_empty() => {
+            return Err(MarkerError::LogBeforeRestore { logs: logs.into(), snapshots: snapshots.into() });
+        }
         (Some(Mark { pair: None }), Some(Mark { pair: None })) | (None, None) => {}
         // So far the log was in the same folder. It has been moved, or there has never been a log.
         (Some(Mark { pair: None }), _) => {

@@ -103,6 +103,23 @@ fn a_lost_data_folder_is_detected_and_an_interrupted_first_start_continues() {
 }
 
 #[test]
+fn a_log_that_a_restore_did_not_see_is_refused_whoever_wrote_it() {
+    // Of this version, of 0.1.0, and of Apache's server.
+    for marker in [Some("1\n0123456789abcdef\n"), Some("1\n"), None] {
+        let two = Two::used();
+        let (data, log) = (two.path("data/version-2"), two.path("log/version-2/zebu.server"));
+        marker.map_or_else(|| fs::remove_file(&log), |text| fs::write(&log, text)).expect("changed");
+        fs::write(data.join("zebu.server"), "1\n").expect("written");
+        fs::write(data.join("acceptedEpoch"), "1001").expect("written");
+
+        assert!(two.open().expect_err("refused").contains("from before the restore"), "{marker:?}");
+
+        fs::write(data.join("currentEpoch"), "1001").expect("written");
+        assert_eq!(two.open(), Ok(None), "the restored server has run, and then its log was moved");
+    }
+}
+
+#[test]
 fn a_log_may_move_to_a_separate_folder_and_back_but_must_not_be_missing() {
     let two = Two { folder: tempfile::tempdir().expect("a folder") };
     assert_eq!(two.open_one(), None);
