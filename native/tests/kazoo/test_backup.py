@@ -275,7 +275,8 @@ class Backups(BackupTest):
     def test_a_server_without_its_directory_gives_a_backup_and_warns_of_an_empty_start(self):
         ensemble, restored = self.new(1).start(), self.new(1)
         server, client = ensemble[1], ensemble.client()
-        shutil.rmtree(server.folder / "version-2")
+        # A removal file by file would race with the server's own temporary files.
+        (server.folder / "version-2").rename(server.folder / "away")
         client.create("/only-in-memory")
         expected = znodes(ensemble, server)
 

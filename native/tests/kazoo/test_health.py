@@ -95,14 +95,14 @@ class MissingFiles(HealthTest):
 
         for pattern in ("log.*", "snapshot.*", "acceptedEpoch", "currentEpoch", "zebu.server"):
             file = max(folder.glob(pattern))
-            self.assertEqual(self.is_missing(server), 0)
+            self.expect(server, 0, "no file is missing")
             moved = file.rename(server.folder / "moved")
-            self.assertEqual(self.is_missing(server), 1, file.name)
+            self.expect(server, 1, f"{file.name} is missing")
             moved.rename(file)
 
-    def is_missing(self, server):
-        """A disk that doesn't respond in time gives no value."""
-        return wait_for("a value", lambda: [v for name, v in scrape(server).items() if name == "data_files_missing"])[0]
+    def expect(self, server, value, what):
+        # A disk that doesn't respond in time gives no value.
+        wait_for(what, lambda: scrape(server).get("data_files_missing") == value)
 
 
 class Proxy:

@@ -5,7 +5,6 @@ import contextlib
 import json
 import os
 import re
-import shutil
 import socket
 import subprocess
 import threading
@@ -315,7 +314,8 @@ class CanStop(LiveTest):
         (harmed.folder / "hung").unlink()
         wait_for("the disk works again", lambda: self.answer(servers, other.id)[0] == 0)
 
-        shutil.rmtree(harmed.folder / "version-2")
+        # A removal file by file would race with the server's own temporary files.
+        (harmed.folder / "version-2").rename(harmed.folder / "away")
         self.assertRegex(self.answer(servers, leader.id)[1], f"no: .*server {harmed.id} has lost files")
         self.assertEqual(self.answer(servers, harmed.id)[0], 0)
 
