@@ -129,10 +129,14 @@ impl EnsembleStatus {
         };
 
         for (host, status) in &self.servers {
-            if self.servers.len() > 1 && status.as_ref().is_ok_and(|status| status.role == Role::Standalone) {
+            let Ok(status) = status else { continue };
+            if self.servers.len() > 1 && status.role == Role::Standalone {
                 let _ = write!(text, ". {host} is standalone, so it shares no data with the others");
             }
-            if status.as_ref().is_ok_and(|status| status.is_disk_hung) {
+            if status.role == Role::ReadOnly {
+                let _ = write!(text, ". {host} has no leader, so it only serves reads, which may be old");
+            }
+            if status.is_disk_hung {
                 let _ = write!(text, ". The disk of {host} hangs, so writes and new sessions wait; check that disk");
             }
         }
@@ -201,6 +205,12 @@ servers serving clients: 3 of 4; the leader is zk:2
 
         let summary = ensemble(vec![server(Role::Standalone, 1), server(Role::Leader, 1)]).summary();
         assert!(summary.contains("the leader is zk:2. zk:1 is standalone"), "{summary}");
+    }
+
+    #[test]
+    fn the_summary_names_a_read_only_server() {
+        let summary = ensemble(vec![server(Role::ReadOnly, 1), server(Role::Leader, 1)]).summary();
+        assert!(summary.contains("the leader is zk:2. zk:1 has no leader"), "{summary}");
     }
 
     #[test]
