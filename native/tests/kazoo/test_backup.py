@@ -8,6 +8,7 @@ import subprocess
 from datetime import UTC, datetime, timedelta
 
 from backups import ADMIN, BackupTest, admin_port, post, znodes
+from command_line import zebu_result
 from ensemble import PATIENCE, Ensemble, free_ports, wait_for
 from test_operator import ask_http
 from trees import CONFIG
@@ -257,6 +258,23 @@ class Backups(BackupTest):
             source.client().create("/only-in-the-log")
             said = self.zebu("restore", source[1].folder / "version-2/snapshot.0", self.new(1)[1].config, "--json")
             self.assertRegex(said, "newer transactions.*NOT restored")
+
+    def test_no_command_leaves_out_a_log_that_was_not_moved_yet(self):
+        ensemble = self.new(1).start()
+        server = ensemble[1]
+        ensemble.client().create("/only-in-the-log")
+        server.stop()
+        (server.folder / "log/version-2").mkdir(parents=True)
+        server.config.write_text(f"{server.config.read_text()}dataLogDir={server.folder / 'log'}\n")
+
+        for command in (
+            ("backup", server.folder / "backup", "--from", server.config),
+            ("restore", server.config, self.new(1)[1].config),
+            ("data", "verify", server.config),
+            ("purge", server.config),
+        ):
+            code, said = zebu_result(*command)
+            self.assertTrue(code != 0 and "would be left out" in said, (command, said))
 
     def test_a_snapshot_is_made_from_memory_if_a_log_was_removed(self):
         ensemble = self.new(1).start()

@@ -59,6 +59,11 @@ pub enum LocationError {
          --log-dir", .0.display()
     )]
     SnapshotsElsewhere(PathBuf),
+    #[error(
+        "{} is not in the directory of the log, {}, so its transactions would be left out. Move the logs there, or \
+         correct dataLogDir or --log-dir", .log.display(), .dir.display()
+    )]
+    LogLeftOut { log: PathBuf, dir: PathBuf },
 }
 
 impl Location {
@@ -120,7 +125,13 @@ impl Location {
             let error = if is_replaced { LocationError::ReplacedLogsElsewhere } else { LocationError::LogsElsewhere };
             return Err(error(logs.clone()));
         }
-        Ok(())
+        if files::is_same(snapshots, logs) {
+            return Ok(());
+        }
+
+        let used = files::logs(logs)?;
+        let left_out = files::logs(snapshots)?.into_iter().find(|(first, _)| used.iter().all(|(own, _)| own != first));
+        left_out.map_or(Ok(()), |(_, log)| Err(LocationError::LogLeftOut { log, dir: logs.clone() }))
     }
 }
 
