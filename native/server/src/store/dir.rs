@@ -1,6 +1,6 @@
 //! The data directories: created, locked against a second server, and marked with the id of the server that owns them.
 
-use super::dir_marker::{self, MarkerError, MismatchedDirs};
+use super::dir_marker::{self, MarkerError, Markers, MismatchedDirs};
 use super::{damage_marker, unused_dir};
 use crate::platform::dir_lock::DirLock;
 use crate::platform::file::create_dirs;
@@ -81,21 +81,22 @@ impl Dirs {
             locks.push(lock(dir)?);
         }
         if !same {
-            if let Some((_, found)) = files::logs(&snapshots)?.pop() {
-                return Err(DirError::Misplaced { found, what: "found a log file in the snapshot directory" });
-            }
-            if let Some((.., found)) = files::snapshots(&logs)?.pop() {
-                return Err(DirError::Misplaced { found, what: "found a snapshot in the log directory" });
-            }
+            require_in_their_places(&snapshots, &logs)?;
         }
         Ok(Dirs { snapshots, logs, mismatch: None, id, locks })
     }
 
     fn check_markers(mut self) -> Result<Dirs, DirError> {
-        self.mismatch = match self.locks.len() {
+        let markers = match self.locks.len() {
             1 => dir_marker::check_one(&self.snapshots, self.id)?,
             _ => dir_marker::check_two(&self.snapshots, &self.logs, self.id)?,
         };
+
+        match markers {
+            Markers::Right => {}
+            Markers::Outdated => self.write_markers()?,
+            Markers::Mismatched(mismatch) => self.mismatch = Some(mismatch),
+        }
         Ok(self)
     }
 
@@ -144,6 +145,27 @@ impl PendingMarkers {
         damage_marker::mark(&self.snapshots, &self.fact)?;
         write_markers(&self.snapshots, self.separate_logs.as_deref(), self.id)
     }
+}
+
+/// Checks the folders as [`Dirs::open`] does for the server that they name, but locks and changes nothing.
+pub(super) fn inspect(snapshots: &Path, logs: &Path) -> Result<Markers, DirError> {
+    let id = dir_marker::owner(snapshots)?.or(dir_marker::owner(logs)?).unwrap_or(ServerId(1));
+    if files::is_same(snapshots, logs) {
+        return Ok(dir_marker::check_one(snapshots, id)?);
+    }
+
+    require_in_their_places(snapshots, logs)?;
+    Ok(dir_marker::check_two(snapshots, logs, id)?)
+}
+
+fn require_in_their_places(snapshots: &Path, logs: &Path) -> Result<(), DirError> {
+    if let Some((_, found)) = files::logs(snapshots)?.pop() {
+        return Err(DirError::Misplaced { found, what: "found a log file in the snapshot directory" });
+    }
+    if let Some((.., found)) = files::snapshots(logs)?.pop() {
+        return Err(DirError::Misplaced { found, what: "found a snapshot in the log directory" });
+    }
+    Ok(())
 }
 
 fn write_markers(snapshots: &Path, separate_logs: Option<&Path>, id: ServerId) -> Result<(), FileError> {

@@ -69,6 +69,15 @@ pub enum MarkerError {
     LogBeforeRestore { logs: PathBuf, snapshots: PathBuf },
 }
 
+/// What the markers show about folders that a server may use.
+#[derive(Debug)]
+pub(super) enum Markers {
+    Right,
+    /// The folders can belong together, but are not marked so yet.
+    Outdated,
+    Mismatched(MismatchedDirs),
+}
+
 /// The content of a folder's marker file.
 #[derive(Debug, PartialEq, Eq)]
 struct Mark {
@@ -133,32 +142,35 @@ fn has_files(dir: &Path) -> Result<bool, FileError> {
     Ok(epochs || !files::data_files(dir)?.is_empty())
 }
 
-/// Checks the marker of a server's only folder. Creates a missing one.
-pub fn check_one(dir: &Path, id: ServerId) -> Result<Option<MismatchedDirs>, MarkerError> {
+/// The server that a folder's marker names, if that is a valid id.
+pub(super) fn owner(dir: &Path) -> Result<Option<ServerId>, FileError> {
+    Ok(read_with_owner(dir)?.and_then(|(owner, _)| owner.parse().ok()).map(ServerId))
+}
+
+/// Checks the marker of a server's only folder.
+pub(super) fn check_one(dir: &Path, id: ServerId) -> Result<Markers, MarkerError> {
     match read(dir, id)? {
-        Some(Mark { pair: None }) => Ok(None),
+        Some(Mark { pair: None }) => Ok(Markers::Right),
         // If the log has been moved here, this folder is enough.
         Some(Mark { pair: Some(_) }) if files::logs(dir)?.is_empty() => {
             let why = "this directory has no log files, and this server previously used a separate dataLogDir";
-            Ok(Some(MismatchedDirs { folder: dir.into(), beside: dir.into(), why }))
+            Ok(Markers::Mismatched(MismatchedDirs { folder: dir.into(), beside: dir.into(), why }))
         }
-        Some(Mark { pair: Some(_) }) | None => {
-            write_one(dir, id)?;
-            Ok(None)
-        }
+        Some(Mark { pair: Some(_) }) | None => Ok(Markers::Outdated),
     }
 }
 
-/// Checks the markers of separate folders for snapshots and logs. Creates missing ones if the folders can belong
-/// together.
-pub fn check_two(snapshots: &Path, logs: &Path, id: ServerId) -> Result<Option<MismatchedDirs>, MarkerError> {
+/// Checks the markers of separate folders for snapshots and logs.
+pub(super) fn check_two(snapshots: &Path, logs: &Path, id: ServerId) -> Result<Markers, MarkerError> {
     let mismatch = |folder: &Path, beside: &Path, why| {
-        Ok(Some(MismatchedDirs { folder: folder.into(), beside: beside.into(), why }))
+        Ok(Markers::Mismatched(MismatchedDirs { folder: folder.into(), beside: beside.into(), why }))
     };
     let unmarked =
         |folder: &Path, beside: &Path| Err(MarkerError::Unmarked { folder: folder.into(), mark: beside.join(NAME) });
     match (read(snapshots, id)?, read(logs, id)?) {
-        (Some(Mark { pair: Some(one) }), Some(Mark { pair: Some(other) })) if one == other => return Ok(None),
+        (Some(Mark { pair: Some(one) }), Some(Mark { pair: Some(other) })) if one == other => {
+            return Ok(Markers::Right);
+        }
         (Some(Mark { pair: None }), _) if is_just_restored(snapshots) && !files::logs(logs)?.is_empty() => {
             return Err(MarkerError::LogBeforeRestore { logs: logs.into(), snapshots: snapshots.into() });
         }
@@ -195,8 +207,7 @@ pub fn check_two(snapshots: &Path, logs: &Path, id: ServerId) -> Result<Option<M
             );
         }
     }
-    write_two(snapshots, logs, id)?;
-    Ok(None)
+    Ok(Markers::Outdated)
 }
 
 /// Marks a folder as the server's only one.

@@ -3,6 +3,8 @@
 //! A start also repairs what a crash left incomplete. This uses the same code, but only reports.
 
 use super::compression::{GZIP_MAGIC, SNAPPY_MAGIC};
+use super::dir::{self, DirError};
+use super::dir_marker::Markers;
 use super::log_index::LogIndex;
 use super::log_source::FileSource;
 use super::recovery::{LogReader, RecoveryError, Repair, has_only_a_whole_log, open_newest, require_no_history};
@@ -227,6 +229,9 @@ pub enum StartError {
     /// The error that the start itself would report.
     #[error(transparent)]
     Recovery(#[from] RecoveryError),
+    /// The same, for an error before any data is read.
+    #[error(transparent)]
+    Dir(#[from] DirError),
     /// Not a fault, but nothing can be checked yet.
     #[error(transparent)]
     Interrupted(#[from] Interrupted),
@@ -251,7 +256,11 @@ pub(super) fn require_no_install(folders: &Folders) -> Result<(), StartError> {
 /// # Errors
 /// The start would fail.
 pub fn start(folders: &Folders, cfg: RecoveryCfg) -> Result<StartFacts, StartError> {
+    if let Markers::Mismatched(mismatch) = dir::inspect(&folders.snapshots, &folders.logs)? {
+        return Err(RecoveryError::MismatchedDirs(mismatch).into());
+    }
     require_no_install(folders)?;
+
     let (mut reader, mut check, mut tree) = open_newest(&folders.snapshots, &folders.logs, ReadAhead::Off)?;
     let snapshot = reader.snapshot();
     if cfg.trust_empty && has_only_a_whole_log(&folders.snapshots, &folders.logs)? {

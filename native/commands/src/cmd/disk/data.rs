@@ -118,6 +118,7 @@ fn try_start(folders: &Folders, cfg: RecoveryCfg) -> Result<Result<StartFacts, S
 fn start_text(start: &Result<StartFacts, StartError>) -> String {
     let start = match start {
         Err(StartError::Interrupted(why)) => return why.to_string(),
+        Err(StartError::Dir(why)) => return format!("a server would not start: {why}"),
         Err(StartError::Recovery(why)) | Ok(StartFacts { refusal: Some(why), .. }) => {
             return format!("a server would not start: {why}");
         }

@@ -147,6 +147,29 @@ fn data_verify_reports_what_a_server_would_recover() {
 }
 
 #[test]
+fn data_verify_checks_the_directories_as_a_start_does() {
+    for (file, text, expected) in [
+        ("data/version-2/log.1", "", "found a log file in the snapshot directory"),
+        ("log/version-2/snapshot.0", "", "found a snapshot in the log directory"),
+        ("log/version-2/zebu.server", "1\n", "has data but no file zebu.server"),
+    ] {
+        let (folder, _) = standalone();
+        let [data, log] = ["data", "log"].map(|name| folder.path().join(name).to_str().expect("text").to_owned());
+        for (dir, names) in [(&data, ["snapshot.0", "snapshot.1d"]), (&log, ["log.1", "log.1e"])] {
+            let (from, to) = (folder.path().join("version-2"), Path::new(dir).join("version-2"));
+            fs::create_dir_all(&to).expect("made");
+            names.iter().for_each(|name| fs::rename(from.join(name), to.join(name)).expect("moved"));
+        }
+        let verify = || run(&["data", "verify", &data, "--log-dir", &log]);
+        assert_eq!(verify().0, Ok(CheckStatus::Ok));
+
+        fs::write(folder.path().join(file), text).expect("written");
+        let (result, said) = verify();
+        assert!(result == Ok(CheckStatus::Problem) && said.contains(expected), "{said}");
+    }
+}
+
+#[test]
 fn purge_keeps_what_a_server_may_need() {
     let (_folder, dir) = standalone();
     let file = |name: &str| Path::new(&dir).join("version-2").join(name);

@@ -1,6 +1,8 @@
 //! Folders that do or do not belong together.
 
 use super::*;
+use crate::store::dir;
+use crate::store::dir_marker::Markers;
 
 struct Two {
     folder: tempfile::TempDir,
@@ -30,13 +32,27 @@ impl Two {
     }
 
     fn open(&self) -> Result<Option<String>, String> {
-        let dirs = Dirs::open(&self.path("data"), &self.path("log"), ServerId(1)).map_err(|e| e.to_string())?;
-        Ok(dirs.mismatch.clone().map(|mismatch| mismatch.to_string()))
+        self.open_with("log")
     }
 
     fn open_one(&self) -> Option<String> {
-        let dirs = Dirs::open(&self.path("data"), &self.path("data"), ServerId(1)).expect("open");
-        dirs.mismatch.clone().map(|mismatch| mismatch.to_string())
+        self.open_with("data").expect("open")
+    }
+
+    /// Also checks that an inspection foresees the result.
+    fn open_with(&self, log_dir: &str) -> Result<Option<String>, String> {
+        let (data, log) = (self.path("data"), self.path(log_dir));
+        let folders = [&data, &log].map(|dir| dir.join("version-2"));
+        folders.iter().for_each(|folder| fs::create_dir_all(folder).expect("made"));
+        let foreseen = dir::inspect(&folders[0], &folders[1]).map(|markers| match markers {
+            Markers::Right | Markers::Outdated => None,
+            Markers::Mismatched(mismatch) => Some(mismatch),
+        });
+
+        let found = Dirs::open(&data, &log, ServerId(1)).map(|dirs| dirs.mismatch.clone());
+        let [foreseen, found] = [foreseen, found].map(|result| result.map_err(|error| error.to_string()));
+        assert_eq!(foreseen, found);
+        Ok(found?.map(|mismatch| mismatch.to_string()))
     }
 
     fn empty_log(&self) {
