@@ -290,6 +290,29 @@ class Backups(BackupTest):
         self.restart(ensemble)
         self.assert_has(ensemble, expected)
 
+    def test_a_snapshot_saves_servers_that_have_lost_all_files(self):
+        for size in (1, 3):
+            ensemble = self.new(size).start()
+            servers, client = list(ensemble.servers.values()), ensemble.client(timeout=600)
+            for server in servers:
+                wait_for("it has a log", lambda folder=server.folder: list(folder.glob("version-2/log.*")))
+                wait_for("that is synced", lambda own=server: own.monitored()["zk_unsynced_bytes"] == "0")
+                (server.folder / "version-2").rename(server.folder / "away")
+                (server.folder / "version-2").mkdir()
+            client.create("/only-in-memory")
+            expected = znodes(ensemble, servers[0])
+            self.assert_has(ensemble, expected)
+
+            for server in servers:
+                path = "/commands/snapshot?streaming=false"
+                self.assertEqual(ask_http(admin_port(server), path, "GET", {"Authorization": "ip"})[0], 200)
+                self.zebu("data", "verify", server.config)
+            for server in servers:
+                server.stop()
+                server.start()
+                ensemble.all_serve()
+            self.assert_has(ensemble, expected)
+
     def test_a_server_without_its_directory_gives_a_backup_and_warns_of_an_empty_start(self):
         ensemble, restored = self.new(1).start(), self.new(1)
         server, client = ensemble[1], ensemble.client()
