@@ -63,7 +63,8 @@ pub enum MarkerError {
     /// The restore didn't see the folder of the log.
     #[error(
         "{logs}: this log is from before the restore into {snapshots}, and would undo it. Move both directories away, \
-         and restore the backup again with this dataLogDir mounted and set",
+         and restore the backup again with this dataLogDir mounted and set. But if Apache's standalone server has \
+         written this log since the restore, only remove the file {NAME} from both",
         logs = logs.display(), snapshots = snapshots.display()
     )]
     LogBeforeRestore { logs: PathBuf, snapshots: PathBuf },
