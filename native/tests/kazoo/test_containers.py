@@ -144,6 +144,14 @@ class OneContainer(ContainerTest):
         self.server.mount("/datalog")
         self.expect_refusal("from before the restore", code=3)
 
+        # A start without clients writes no log.
+        del self.server.volumes["/datalog"]
+        self.server.start()
+        wait_for("it serves", self.server.mode)
+        self.assertEqual(self.server.stop(), 0)
+        self.server.mount("/datalog")
+        self.expect_refusal("from before the restore", code=3)
+
         for volume in (data, log):
             shutil.rmtree(volume / "version-2")
         self.run_command("restore", backup, config)

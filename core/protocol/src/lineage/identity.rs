@@ -142,6 +142,11 @@ impl Lineage {
         Lineage { identity, ..Lineage::of_vote(Some(base.epoch()), base) }
     }
 
+    /// Whether this history began with a restore, and so can't have logged a transaction of this epoch.
+    pub fn is_restored_after(&self, epoch: Epoch) -> bool {
+        self.identity.restore.is_some_and(|restore| epoch <= restore.skipped)
+    }
+
     /// Whether both are of the same data directory. Apache's server and older versions don't record that.
     pub fn is_of_same_disk(&self, other: &Lineage) -> bool {
         self.has_disk_id() && self.identity.own == other.identity.own

@@ -17,7 +17,7 @@ use zebu_protocol::tree::{SnapshotError, Tree, acl, digest, path};
 
 /// How many epochs a restored ensemble skips. The old ensemble went on after the backup. Its zxids must not be used
 /// again: applications use them as fencing tokens, and servers take equal zxids for equal data.
-pub(super) const SKIPPED_EPOCHS: i64 = 1000;
+const SKIPPED_EPOCHS: i64 = 1000;
 
 /// The most epochs that are skipped for the age of a backup: about eight years. Servers refuse steps of 2^23 or more.
 const MAX_AGE_EPOCHS: i64 = 1 << 22;

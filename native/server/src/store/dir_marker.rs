@@ -5,8 +5,7 @@
 //!
 //! Apache's server ignores this file.
 
-use super::backup::SKIPPED_EPOCHS;
-use super::epochs;
+use super::{epochs, lineage};
 use crate::support::entropy;
 use crate::support::files::{self, FileError, WholeFile};
 use std::path::{Path, PathBuf};
@@ -62,12 +61,12 @@ pub enum MarkerError {
     Unmarked { folder: PathBuf, mark: PathBuf },
     /// The restore didn't see the folder of the log.
     #[error(
-        "{logs}: this log is from before the restore into {snapshots}, and would undo it. Move both directories away, \
-         and restore the backup again with this dataLogDir mounted and set. But if Apache's standalone server has \
-         written this log since the restore, only remove the file {NAME} from both",
-        logs = logs.display(), snapshots = snapshots.display()
+        "{log}: this log is from before the restore into {snapshots}, and would undo it. Move it and the other old logs \
+         away. If none remains, restore the backup again with this dataLogDir mounted and set. But if Apache's \
+         standalone server has written it since the restore, only remove {snapshots}/{lineage}",
+        log = log.display(), snapshots = snapshots.display(), lineage = lineage::NAME
     )]
-    LogBeforeRestore { logs: PathBuf, snapshots: PathBuf },
+    LogBeforeRestore { log: PathBuf, snapshots: PathBuf },
 }
 
 /// What the markers show about folders that a server may use.
@@ -133,9 +132,14 @@ fn has_history(dir: &Path) -> Result<bool, FileError> {
     Ok(newest.is_some_and(|(zxid, ..)| zxid > Zxid::ZERO) || !matches!(current, Ok(None | Some(Epoch(0)))))
 }
 
-/// Whether a backup was restored there, and no epoch has begun since. Such data has no log.
-fn is_just_restored(dir: &Path) -> bool {
-    epochs::both_if_valid(dir).is_some_and(|(accepted, current)| accepted.0 - current.0 >= SKIPPED_EPOCHS)
+/// A restore that didn't see the folder `logs` has left the old log there. That looks like a log that was moved.
+fn require_no_log_before_restore(snapshots: &Path, logs: &Path) -> Result<(), MarkerError> {
+    match files::logs(logs)?.into_iter().next() {
+        Some((first, log)) if lineage::read(snapshots)?.is_restored_after(first.epoch()) => {
+            Err(MarkerError::LogBeforeRestore { log, snapshots: snapshots.into() })
+        }
+        Some(_) | None => Ok(()),
+    }
 }
 
 fn has_files(dir: &Path) -> Result<bool, FileError> {
@@ -168,12 +172,15 @@ pub(super) fn check_two(snapshots: &Path, logs: &Path, id: ServerId) -> Result<M
     };
     let unmarked =
         |folder: &Path, beside: &Path| Err(MarkerError::Unmarked { folder: folder.into(), mark: beside.join(NAME) });
-    match (read(snapshots, id)?, read(logs, id)?) {
+
+    let marks = (read(snapshots, id)?, read(logs, id)?);
+    if marks.0.as_ref().is_none_or(|mark| mark.pair.is_none()) {
+        require_no_log_before_restore(snapshots, logs)?;
+    }
+
+    match marks {
         (Some(Mark { pair: Some(one) }), Some(Mark { pair: Some(other) })) if one == other => {
             return Ok(Markers::Right);
-        }
-        (Some(Mark { pair: None }), _) if is_just_restored(snapshots) && !files::logs(logs)?.is_empty() => {
-            return Err(MarkerError::LogBeforeRestore { logs: logs.into(), snapshots: snapshots.into() });
         }
         (Some(Mark { pair: None }), Some(Mark { pair: None })) | (None, None) => {}
         // So far the log was in the same folder. It has been moved, or there has never been a log.

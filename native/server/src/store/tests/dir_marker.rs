@@ -1,8 +1,9 @@
 //! Folders that do or do not belong together.
 
 use super::*;
-use crate::store::dir;
 use crate::store::dir_marker::Markers;
+use crate::store::{dir, lineage};
+use zebu_protocol::lineage::Lineage;
 
 struct Two {
     folder: tempfile::TempDir,
@@ -126,11 +127,12 @@ fn a_log_that_a_restore_did_not_see_is_refused_whoever_wrote_it() {
         let (data, log) = (two.path("data/version-2"), two.path("log/version-2/zebu.server"));
         marker.map_or_else(|| fs::remove_file(&log), |text| fs::write(&log, text)).expect("changed");
         fs::write(data.join("zebu.server"), "1\n").expect("written");
-        fs::write(data.join("acceptedEpoch"), "1001").expect("written");
+        lineage::write(&data, &Lineage::of_restore(ServerId(1), at(1, 1), Epoch(1001), 7)).expect("written");
+        two.put("log/version-2/log.3ea00000001");
 
-        assert!(two.open().expect_err("refused").contains("from before the restore"), "{marker:?}");
+        assert!(two.open().expect_err("refused").contains("log.100000001: this log is from before"), "{marker:?}");
 
-        fs::write(data.join("currentEpoch"), "1001").expect("written");
+        two.remove("log/version-2/log.100000001");
         assert_eq!(two.open(), Ok(None), "the restored server has run, and then its log was moved");
     }
 }
