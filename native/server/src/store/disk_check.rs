@@ -36,7 +36,7 @@ const LEAST_SPACE: u64 = 2 << 20;
 pub struct DiskCheck {
     snapshot_dir: PathBuf,
     log_dir: PathBuf,
-    has_epochs: bool,
+    is_member: bool,
     backlog: Arc<DiskBacklog>,
     state: Mutex<State>,
     /// A disk that hangs holds only one thread.
@@ -48,8 +48,8 @@ struct State {
     /// The first transaction of each log file.
     logs: BTreeSet<Zxid>,
     open_log: Option<(Zxid, FileId)>,
-    /// The epoch files that exist. A new member has none until it joins a leader.
-    epoch_files: Vec<PathBuf>,
+    /// `myid` and the epoch files, if they exist. A new member has no epoch files until it joins a leader.
+    member_files: Vec<PathBuf>,
     log_synced_at: Option<Instant>,
     last_sync: Option<Duration>,
     /// The longest sync that the journal has not taken yet.
@@ -70,9 +70,9 @@ enum Problem {
 }
 
 impl DiskCheck {
-    /// Only a member of an ensemble has epoch files.
-    pub fn new(snapshot_dir: PathBuf, log_dir: PathBuf, has_epochs: bool, backlog: Arc<DiskBacklog>) -> DiskCheck {
-        DiskCheck { snapshot_dir, log_dir, has_epochs, backlog, state: Mutex::default(), turn: Arc::default() }
+    /// Only a member of an ensemble needs `myid` and the epoch files.
+    pub fn new(snapshot_dir: PathBuf, log_dir: PathBuf, is_member: bool, backlog: Arc<DiskBacklog>) -> DiskCheck {
+        DiskCheck { snapshot_dir, log_dir, is_member, backlog, state: Mutex::default(), turn: Arc::default() }
     }
 
     /// To be called at the start, and after the server itself has removed or replaced log files.
@@ -84,13 +84,14 @@ impl DiskCheck {
     }
 
     /// To be called at the start, and after an epoch file was written.
-    pub(super) fn list_epoch_files(&self) {
-        let all = [epochs::ACCEPTED, epochs::CURRENT].map(|name| self.snapshot_dir.join(name));
-        let mut known = self.state.lock().epoch_files.clone();
+    pub(super) fn list_member_files(&self) {
+        let dir = &self.snapshot_dir;
+        let all = [dir.with_file_name("myid"), dir.join(epochs::ACCEPTED), dir.join(epochs::CURRENT)];
+        let mut known = self.state.lock().member_files.clone();
         let new: Vec<_> =
-            all.into_iter().filter(|file| self.has_epochs && !known.contains(file) && file.exists()).collect();
+            all.into_iter().filter(|file| self.is_member && !known.contains(file) && file.exists()).collect();
         known.extend(new);
-        self.state.lock().epoch_files = known;
+        self.state.lock().member_files = known;
     }
 
     /// Records have reached the disk. `open_log` is the first transaction of the file that takes the next ones.
@@ -158,7 +159,7 @@ impl DiskCheck {
 
     fn find_files(&self, snapshot: Option<Zxid>) -> Result<(), Problem> {
         let mut needed = vec![self.snapshot_dir.join(dir_marker::NAME), self.log_dir.join(dir_marker::NAME)];
-        needed.extend_from_slice(&self.state.lock().epoch_files);
+        needed.extend_from_slice(&self.state.lock().member_files);
         needed.iter().try_for_each(|path| require(path))?;
 
         let newest = files::snapshots(&self.snapshot_dir)?.pop().map(|(zxid, ..)| zxid);

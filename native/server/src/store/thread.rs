@@ -150,7 +150,7 @@ impl Executor {
 
     fn serve(&mut self, queue: &Receiver<Work>) -> Result<(), FileError> {
         self.settings.check.list_logs()?;
-        self.settings.check.list_epoch_files();
+        self.settings.check.list_member_files();
         loop {
             match queue.recv_timeout(IDLE_BEFORE_SEAL) {
                 Ok(first) => {
@@ -290,7 +290,7 @@ impl Executor {
     fn write_epoch(&mut self, name: &'static str, epoch: Epoch) -> Result<(), FileError> {
         let _ = self.log.sync()?;
         epochs::write(&self.settings.snapshot_dir, name, epoch)?;
-        self.settings.check.list_epoch_files();
+        self.settings.check.list_member_files();
         log_index::follow_epochs(&self.settings.snapshot_dir, &self.settings.log_dir);
         Ok(())
     }
