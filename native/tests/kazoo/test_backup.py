@@ -274,7 +274,8 @@ class Backups(BackupTest):
             ("purge", server.config),
         ):
             code, said = zebu_result(*command)
-            self.assertTrue(code != 0 and "would be left out" in said, (command, said))
+            self.assertNotEqual(code, 0, command)
+            self.assertRegex(said, "log.100000001.*(would be left out|found a log file in the snapshot directory)")
 
     def test_a_snapshot_is_made_from_memory_if_a_log_was_removed(self):
         ensemble = self.new(1).start()

@@ -55,7 +55,8 @@ pub enum MarkerError {
     /// One of two folders has data but no marker.
     #[error(
         "{folder}: this directory has data but no file {NAME}, so it may belong to another server. Check that dataDir \
-         and dataLogDir are correct and mounted. If this directory is the right one, copy {mark} into it",
+         and dataLogDir are correct and mounted. If this directory is the right one, copy {mark} into it with \
+         `cp -p`",
         folder = folder.display(), mark = mark.display()
     )]
     Unmarked { folder: PathBuf, mark: PathBuf },

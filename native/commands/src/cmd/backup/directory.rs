@@ -63,7 +63,10 @@ fn doubts(folders: &Folders) -> Result<Vec<String>, FileError> {
     let doubts = [
         (folders.in_use(), "a server is using this directory, so the backup may lack the latest transactions"),
         (is_marked, "the server has found damage (see zebu.damage), so transactions may be missing"),
-        (files::logs(&folders.logs)?.is_empty(), "there is no log. If the server has a dataLogDir, give its zoo.cfg"),
+        (
+            files::logs(&folders.logs)?.is_empty(),
+            "there is no log, so only the snapshot is used. If the server had later writes, check dataLogDir or --log-dir",
+        ),
     ];
     let found = doubts.into_iter().filter(|(applies, _)| *applies);
     Ok(found.map(|(_, doubt)| format!("{}: {doubt}", folders.snapshots.display())).collect())

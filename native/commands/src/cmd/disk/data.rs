@@ -46,7 +46,10 @@ pub fn run(args: Args) -> ExitCode {
 pub(super) fn execute(out: &mut dyn Write, args: Args) -> Result<CheckStatus, Failed> {
     let Action::Verify { dir, log_dir, json } = args.action;
     let location = Location::find(&dir, log_dir.as_deref()).map_err(|e| e.to_string())?;
-    location.require_whole().map_err(|e| e.to_string())?;
+    // With a zoo.cfg these are the server's own directories, so the check of the start says what is wrong.
+    if location.config.is_none() || log_dir.is_some() {
+        location.require_whole().map_err(|e| e.to_string())?;
+    }
 
     // Apache's server leaves no marker that would prove it.
     if location.config.is_none() && files::logs(&location.folders.logs).is_ok_and(|all| all.is_empty()) {

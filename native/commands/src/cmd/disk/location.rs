@@ -32,7 +32,8 @@ pub enum LocationError {
     #[error(transparent)]
     File(#[from] FileError),
     #[error(
-        "{}: {key} is {}, which has no data. Run this command on that server{}",
+        "{}: {key} is {}, which has no data. Check that its disk is mounted, and run this command on that \
+         server{}",
         .file.display(), .dir.display(), if .dir.is_relative() { ", in the directory where it is started" } else { "" }
     )]
     NamesNoData { file: PathBuf, key: &'static str, dir: PathBuf },
