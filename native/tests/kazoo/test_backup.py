@@ -314,6 +314,24 @@ class Backups(BackupTest):
                 ensemble.all_serve()
             self.assert_has(ensemble, expected)
 
+    def test_the_last_member_that_has_the_data_in_memory_gets_a_quorum(self):
+        ensemble = self.new(3).start()
+        last, (first, second) = ensemble.leader(), ensemble.followers()
+        ensemble.client(last, timeout=600).create("/only-in-memory")
+        expected = znodes(ensemble, last)
+        for server in (first, second):
+            server.kill()
+            shutil.rmtree(server.folder / "version-2")
+        wait_for("it has no leader", lambda: not last.mode())
+        (last.folder / "version-2").rename(last.folder / "away")
+
+        (last.folder / "version-2").mkdir()
+        (first.folder / "initialize").touch()
+        first.start()
+        wait_for("there is a leader", lambda: last.mode() and first.mode())
+        second.start()
+        self.assert_has(ensemble, expected)
+
     def test_a_server_without_its_directory_gives_a_backup_and_warns_of_an_empty_start(self):
         ensemble, restored = self.new(1).start(), self.new(1)
         server, client = ensemble[1], ensemble.client()
