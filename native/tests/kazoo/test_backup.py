@@ -1,6 +1,7 @@
 """`zebu backup`, `zebu restore`, and AdminServer's `snapshot` and `restore`."""
 
 import gzip
+import math
 import os
 import shutil
 import signal
@@ -10,6 +11,7 @@ from datetime import UTC, datetime, timedelta
 from backups import ADMIN, BackupTest, admin_port, post, znodes
 from command_line import zebu_result
 from ensemble import PATIENCE, Ensemble, free_ports, wait_for
+from load import Load
 from test_operator import ask_http
 from trees import CONFIG
 
@@ -291,28 +293,29 @@ class Backups(BackupTest):
         self.restart(ensemble)
         self.assert_has(ensemble, expected)
 
-    def test_a_snapshot_saves_servers_that_have_lost_all_files(self):
+    def test_two_snapshots_save_servers_that_have_lost_all_files(self):
         for size in (1, 3):
             ensemble = self.new(size).start()
-            servers, client = list(ensemble.servers.values()), ensemble.client(timeout=600)
+            servers, load = list(ensemble.servers.values()), Load(ensemble, limit=0)
             for server in servers:
                 wait_for("it has a log", lambda folder=server.folder: list(folder.glob("version-2/log.*")))
                 wait_for("that is synced", lambda own=server: own.monitored()["zk_unsynced_bytes"] == "0")
                 (server.folder / "version-2").rename(server.folder / "away")
                 (server.folder / "version-2").mkdir()
-            client.create("/only-in-memory")
-            expected = znodes(ensemble, servers[0])
-            self.assert_has(ensemble, expected)
+
+            load.limit = math.inf
+            for server in servers * 2:
+                load.wait_for_more(200)
+                path = "/commands/snapshot?streaming=false"
+                self.assertIn("last_zxid", ask_http(admin_port(server), path, "GET", {"Authorization": "ip"})[1])
+            load.stop()
 
             for server in servers:
-                path = "/commands/snapshot?streaming=false"
-                self.assertEqual(ask_http(admin_port(server), path, "GET", {"Authorization": "ip"})[0], 200)
                 self.zebu("data", "verify", server.config)
-            for server in servers:
                 server.stop()
                 server.start()
                 ensemble.all_serve()
-            self.assert_has(ensemble, expected)
+            load.check(self, ensemble)
 
     def test_the_last_member_that_has_the_data_in_memory_gets_a_quorum(self):
         ensemble = self.new(3).start()
