@@ -64,7 +64,7 @@ pub struct Loop {
     /// Length of each measurement.
     #[arg(long, value_name = "SECONDS", default_value_t = 10)]
     pub duration: u64,
-    /// Warm-up before each measurement.
+    /// Warm-up before each measurement, at full speed even with --rate.
     #[arg(long, value_name = "SECONDS", default_value_t = 2)]
     pub warm_up: u64,
 }
