@@ -261,6 +261,17 @@ class Backups(BackupTest):
             said = self.zebu("restore", source[1].folder / "version-2/snapshot.0", self.new(1)[1].config, "--json")
             self.assertRegex(said, "newer transactions.*NOT restored")
 
+    def test_a_restore_warns_of_a_standalone_server_that_still_runs(self):
+        file, server = self.small_backup()[0], self.new(1).start()[1]
+        # Otherwise it may write its small files at the same moment as the restore.
+        server.process.send_signal(signal.SIGSTOP)
+        (server.folder / "version-2").rename(server.folder / "away")
+        self.assertIn("a server is running on port", self.zebu("restore", file, server.config, "--json"))
+
+        server.kill()
+        shutil.rmtree(server.folder / "version-2")
+        self.assertNotIn("a server is running", self.zebu("restore", file, server.config, "--json"))
+
     def test_no_command_leaves_out_a_log_that_was_not_moved_yet(self):
         ensemble = self.new(1).start()
         server = ensemble[1]

@@ -111,7 +111,11 @@ fn restore(args: &Args) -> Result<WrittenFile, RestoreError> {
         empty(&dirs).map_err(|left| RestoreError::NotRemoved(error.to_string(), left))?;
         return Err(error);
     }
-    Ok(WrittenFile { file: dirs.snapshots.join(names::snapshot(zxid, cfg.storage.compression)), ..source })
+
+    let file = dirs.snapshots.join(names::snapshot(zxid, cfg.storage.compression));
+    let mut written = WrittenFile { file, ..source };
+    written.warnings.extend(running_standalone(&cfg));
+    Ok(written)
 }
 
 /// Removes the files of a restore that was not finished.
@@ -182,10 +186,24 @@ fn member_zxid(backup: &Backup) -> Zxid {
 
 /// A member whose election port accepts connections. One whose name is unknown can't be reached by the others either.
 fn running_member(cfg: &ZooCfg) -> Option<ServerId> {
-    cfg.servers.iter().filter(|_| !cfg.standalone).find_map(|(id, line)| {
-        let mut addresses = (line.host.as_str(), line.election_port).to_socket_addrs().ok()?;
-        addresses.any(|address| TcpStream::connect_timeout(&address, PROBE_TIMEOUT).is_ok()).then_some(*id)
+    let mut members = cfg.servers.iter().filter(|_| !cfg.standalone);
+    members.find_map(|(id, line)| is_open(&line.host, line.election_port).then_some(*id))
+}
+
+/// Only a warning, since the data may be meant for a later replacement of that server, in another directory.
+fn running_standalone(cfg: &ZooCfg) -> Option<String> {
+    let port = cfg.client_port.filter(|_| cfg.standalone)?;
+    is_open(cfg.client_host.as_deref().unwrap_or("localhost"), port).then(|| {
+        format!(
+            "a server is running on port {port}. If it has this dataDir, it can write its old data there and undo the \
+             restore; stop it, move version-2 away, and restore again"
+        )
     })
+}
+
+fn is_open(host: &str, port: u16) -> bool {
+    let mut addresses = (host, port).to_socket_addrs().into_iter().flatten();
+    addresses.any(|address| TcpStream::connect_timeout(&address, PROBE_TIMEOUT).is_ok())
 }
 
 fn require_empty(dir: &Path) -> Result<(), RestoreError> {
