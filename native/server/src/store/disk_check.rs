@@ -4,7 +4,7 @@
 //! that file only if the log is idle, because otherwise clients would wait for it.
 
 use super::backlog::DiskBacklog;
-use super::{dir_marker, epochs};
+use super::{dir_marker, epochs, members};
 use crate::platform::file::{FileExt as _, FileId, SyncExt as _, free_space, id_at};
 use crate::support::files::{self, FileError};
 use parking_lot::Mutex;
@@ -48,7 +48,7 @@ struct State {
     /// The first transaction of each log file.
     logs: BTreeSet<Zxid>,
     open_log: Option<(Zxid, FileId)>,
-    /// `myid` and the epoch files, if they exist. A new member has no epoch files until it joins a leader.
+    /// `myid`, `zebu.members` and the epoch files, if they exist. A new member has no epoch files until it joins a leader.
     member_files: Vec<PathBuf>,
     log_synced_at: Option<Instant>,
     last_sync: Option<Duration>,
@@ -86,12 +86,23 @@ impl DiskCheck {
     /// To be called at the start, and after an epoch file was written.
     pub(super) fn list_member_files(&self) {
         let dir = &self.snapshot_dir;
-        let all = [dir.with_file_name("myid"), dir.join(epochs::ACCEPTED), dir.join(epochs::CURRENT)];
+        let all = [
+            dir.with_file_name("myid"),
+            dir.join(members::NAME),
+            dir.join(epochs::ACCEPTED),
+            dir.join(epochs::CURRENT),
+        ];
         let mut known = self.state.lock().member_files.clone();
         let new: Vec<_> =
             all.into_iter().filter(|file| self.is_member && !known.contains(file) && file.exists()).collect();
         known.extend(new);
         self.state.lock().member_files = known;
+    }
+
+    /// To be called after the members were stored. That may have written `zebu.members`, or removed it.
+    pub(super) fn on_members_stored(&self) {
+        self.state.lock().member_files.retain(|file| !file.ends_with(members::NAME));
+        self.list_member_files();
     }
 
     /// Records have reached the disk. `open_log` is the first transaction of the file that takes the next ones.
@@ -235,4 +246,26 @@ fn test(dir: &Path, syncs: bool) -> Result<(), Problem> {
     };
     let (written, removed) = (write(), fs::remove_file(&path));
     Ok(written.and(removed).map_err(FileError::new("can't write", &path))?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_stored_members_are_missed_unless_the_server_has_removed_them() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let (folder, file) = (dir.path().to_owned(), dir.path().join(members::NAME));
+        let check = DiskCheck::new(folder.clone(), folder.clone(), true, Arc::new(DiskBacklog::new(IDLE)));
+        dir_marker::write_one(&folder, zebu_protocol::id::ServerId(1)).expect("written");
+        fs::write(&file, "").expect("written");
+        check.on_members_stored();
+        assert!(!check.lacks_files(None));
+
+        fs::remove_file(&file).expect("removed");
+        assert!(check.lacks_files(None));
+
+        check.on_members_stored();
+        assert!(!check.lacks_files(None));
+    }
 }

@@ -15,7 +15,7 @@ use zebu_protocol::tree::path::CONFIG;
 
 /// The name of the file, in the folder of snapshots. It has the list in the configuration files, the committed members
 /// and the proposed ones, with an empty line between them.
-const NAME: &str = "zebu.members";
+pub(super) const NAME: &str = "zebu.members";
 
 /// Stores the members.
 #[derive(Clone, Debug)]

@@ -274,7 +274,9 @@ impl Executor {
         store.write(members, &|| {
             (self.deliver)(Input::Synced { upto: Lsn(0) });
             self.settings.backlog.remove(0, Instant::now());
-        })
+        })?;
+        self.settings.check.on_members_stored();
+        Ok(())
     }
 
     fn restore(&mut self, file: &Path, zxid: Zxid, accepted: Epoch) -> Result<(), FileError> {
