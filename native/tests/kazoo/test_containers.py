@@ -157,6 +157,11 @@ class OneContainer(ContainerTest):
         self.run_command("restore", backup, config)
         self.run_once("get", "/kept")
 
+    def test_one_volume_may_be_mounted_for_data_and_log(self):
+        self.server.mount("/datalog", self.server.mount("/data"))
+        self.run_once("create", "/kept")
+        self.run_once("get", "/kept")
+
     def test_variables_apply_at_each_start(self):
         config = self.server.mount("/conf") / "zoo.cfg"
         self.server.environment = {"ZOO_STANDALONE_ENABLED": "false", "ZOO_4LW_COMMANDS_WHITELIST": "*"}

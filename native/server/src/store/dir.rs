@@ -5,7 +5,7 @@ use super::{damage_marker, unused_dir};
 use crate::platform::dir_lock::DirLock;
 use crate::platform::file::create_dirs;
 use crate::support::files::{self, FileError};
-use std::fs::{self, TryLockError};
+use std::fs::TryLockError;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use zebu_protocol::id::ServerId;
@@ -73,7 +73,7 @@ impl Dirs {
         let same = data_dir == data_log_dir || {
             make(&snapshots)?;
             make(&logs)?;
-            fs::canonicalize(&snapshots).ok() == fs::canonicalize(&logs).ok()
+            files::is_same(&snapshots, &logs)
         };
         let folders = if same { vec![&snapshots] } else { vec![&snapshots, &logs] };
         for dir in folders {
@@ -207,6 +207,7 @@ fn make(dir: &Path) -> Result<(), FileError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::fs;
 
     fn refusal(result: Result<Dirs, DirError>) -> String {
         result.expect_err("refused").to_string().replace(std::path::MAIN_SEPARATOR, "/")
