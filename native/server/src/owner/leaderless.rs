@@ -20,7 +20,9 @@ const SYNC_GRACE: Duration = Duration::from_millis(500);
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The step that loses nothing, for a server that lacks data.
-const PUT_BACK: &str = "If a disk was not mounted or files were moved, stop that server, put them back, delete any zebu.damage and start it";
+const PUT_BACK: &str = "If files were deleted while a server ran, it may have the only copy in memory: don't stop it, and \
+    see \"Removed files\" in docs/operations.md. If a disk was not mounted or files were moved, stop that server, put \
+    them back, delete any zebu.damage and start it";
 
 /// The same after a change of the members. A quorum without data would serve an empty tree.
 const GO_BACK: &str = "If you have changed the members, and a quorum of the old ones still has its data, go back to \
