@@ -1,7 +1,6 @@
 """`zebu backup`, `zebu restore`, and AdminServer's `snapshot` and `restore`."""
 
 import gzip
-import math
 import os
 import shutil
 import signal
@@ -302,48 +301,6 @@ class Backups(BackupTest):
         status, *_ = ask_http(server.admin_port, "/commands/snapshot?streaming=false", "GET", {"Authorization": "ip"})
         self.assertEqual(status, 200)
         self.restart(ensemble)
-        self.assert_has(ensemble, expected)
-
-    def test_two_snapshots_save_servers_that_have_lost_all_files(self):
-        for size in (1, 3):
-            ensemble = self.new(size).start()
-            servers, load = list(ensemble.servers.values()), Load(ensemble, limit=0)
-            for server in servers:
-                wait_for("it has a log", lambda folder=server.folder: list(folder.glob("version-2/log.*")))
-                wait_for("that is synced", lambda own=server: own.monitored()["zk_unsynced_bytes"] == "0")
-                (server.folder / "version-2").rename(server.folder / "away")
-                (server.folder / "version-2").mkdir()
-
-            load.limit = math.inf
-            for server in servers * 2:
-                load.wait_for_more(200)
-                path = "/commands/snapshot?streaming=false"
-                self.assertIn("last_zxid", ask_http(admin_port(server), path, "GET", {"Authorization": "ip"})[1])
-            load.stop()
-
-            for server in servers:
-                self.zebu("data", "verify", server.config)
-                server.stop()
-                server.start()
-                ensemble.all_serve()
-            load.check(self, ensemble)
-
-    def test_the_last_member_that_has_the_data_in_memory_gets_a_quorum(self):
-        ensemble = self.new(3).start()
-        last, (first, second) = ensemble.leader(), ensemble.followers()
-        ensemble.client(last, timeout=600).create("/only-in-memory")
-        expected = znodes(ensemble, last)
-        for server in (first, second):
-            server.kill()
-            shutil.rmtree(server.folder / "version-2")
-        wait_for("it has no leader", lambda: not last.mode())
-        (last.folder / "version-2").rename(last.folder / "away")
-
-        (last.folder / "version-2").mkdir()
-        (first.folder / "initialize").touch()
-        first.start()
-        wait_for("there is a leader", lambda: last.mode() and first.mode())
-        second.start()
         self.assert_has(ensemble, expected)
 
     def test_a_server_without_its_directory_gives_a_backup_and_warns_of_an_empty_start(self):

@@ -103,6 +103,8 @@ pub struct ServerContext {
     pub checkup: tokio::sync::Mutex<Option<(Instant, Checkup)>>,
     /// Whether and in which role the server serves clients.
     pub serving: Mutex<Option<Serving>>,
+    /// Whether it has served clients since its start. Until then, its tree may be that of an old snapshot, with old ACLs.
+    pub has_served: AtomicBool,
     /// Whether a shutdown was requested.
     pub is_stopping: AtomicBool,
     /// The metrics.
@@ -143,6 +145,7 @@ impl ServerContext {
             cut_links: Mutex::default(),
             checkup: tokio::sync::Mutex::default(),
             serving: Mutex::new(None),
+            has_served: AtomicBool::new(false),
             is_stopping: AtomicBool::new(false),
             metrics,
             trace: TraceMask::default(),

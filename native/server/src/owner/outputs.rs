@@ -177,6 +177,7 @@ pub(super) fn carry_out(
                     }
                 }
                 if serving.is_some() {
+                    context.has_served.store(true, Relaxed);
                     warn_of_disabled_ttl_nodes(context);
                 }
             }

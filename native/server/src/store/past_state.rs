@@ -39,8 +39,8 @@ pub enum PastStateError {
     Start(#[from] StartError),
     /// There is nothing to apply the log to.
     #[error(
-        "{}: there is no valid snapshot; use the directory of another server. For data of ZooKeeper 3.4, see \"A log \
-         without a snapshot\" in docs/data.md", .0.display()
+        "{}: there is no valid snapshot; use the directory of another server, or copy one of its snapshots here. For \
+         data of ZooKeeper 3.4, see \"A log without a snapshot\" in docs/data.md", .0.display()
     )]
     NoSnapshot(PathBuf),
     /// The folder was set aside after a routine failure.

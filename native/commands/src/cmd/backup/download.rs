@@ -93,8 +93,16 @@ pub enum DownloadError {
     Denied(String),
     #[error("the server sent no snapshot: {0}")]
     Refused(String),
-    #[error("skipping this server: it has no leader, so its data may be out of date")]
-    ReadOnly,
+    #[error(
+        "skipping this server: it has no leader, so its data may be out of date. If it has the only copy, use \
+         --allow-stale"
+    )]
+    NoLeader,
+    #[error(
+        "this server has not served clients since its start, or is older than Zebu 0.3.0, or is Apache's; back up its \
+         files with --from"
+    )]
+    NoStaleSnapshot,
     #[error("the download ended after {received} of {expected} bytes")]
     Incomplete { received: u64, expected: u64 },
     #[error("can't write the backup file: {0}")]
@@ -109,6 +117,8 @@ pub struct AdminClient {
     pub tls: Option<ClientTls>,
     /// How long a server may be silent.
     pub patience: Duration,
+    /// Whether a server without a leader is asked too.
+    pub allow_stale: bool,
 }
 
 impl AdminClient {
@@ -117,21 +127,20 @@ impl AdminClient {
     /// # Errors
     /// See [`DownloadError`].
     pub async fn snapshot(&self, url: &AdminUrl, out: &mut impl Write) -> Result<(), DownloadError> {
-        let response = match self.get(url, "is_read_only").await {
-            Err(DownloadError::Http(_)) if self.is_client_port(url).await => return Err(DownloadError::ClientPort),
-            response => response?,
-        };
-        match self.json(response).await?["read_only"].as_bool() {
-            Some(false) => {}
-            Some(true) => return Err(DownloadError::ReadOnly),
-            None => return Err(DownloadError::OtherService),
+        if !self.has_leader(url).await? && !self.allow_stale {
+            return Err(DownloadError::NoLeader);
         }
-        let response = self.get(url, "snapshot?streaming=true").await?;
+
+        let response = self.get(url, &format!("snapshot?streaming=true&allowStale={}", self.allow_stale)).await?;
         let size = response.headers().get("snapshot_size").and_then(|size| size.to_str().ok()?.parse().ok());
         let Some(expected) = size.filter(|_| response.status().is_success()) else {
-            self.json(response).await?;
-            return Err(DownloadError::Refused("the response has no valid snapshot_size header".into()));
+            return Err(match self.json(response).await {
+                Ok(_) => DownloadError::Refused("the response has no valid snapshot_size header".into()),
+                Err(DownloadError::NoLeader) if self.allow_stale => DownloadError::NoStaleSnapshot,
+                Err(error) => error,
+            });
         };
+
         let (mut body, mut received) = (response.into_body(), 0);
         // A broken connection shows in the size.
         while let Ok(Some(piece)) = timeout(self.patience, next_bytes(&mut body)).await? {
@@ -142,6 +151,19 @@ impl AdminClient {
             out.write_all(&piece).map_err(DownloadError::Write)?;
         }
         if received == expected { Ok(()) } else { Err(DownloadError::Incomplete { received, expected }) }
+    }
+
+    /// This also finds out whether the address is that of an AdminServer.
+    async fn has_leader(&self, url: &AdminUrl) -> Result<bool, DownloadError> {
+        let response = match self.get(url, "is_read_only").await {
+            Err(DownloadError::Http(_)) if self.is_client_port(url).await => return Err(DownloadError::ClientPort),
+            response => response?,
+        };
+        match self.json(response).await {
+            Ok(fields) => fields["read_only"].as_bool().map(|read_only| !read_only).ok_or(DownloadError::OtherService),
+            Err(DownloadError::NoLeader) => Ok(false),
+            Err(error) => Err(error),
+        }
     }
 
     /// The other commands take client ports. The AdminServer's port is not guessed, since it would get the credentials.
@@ -160,6 +182,7 @@ impl AdminClient {
         let body = timeout(self.patience, to_bytes(response.into_body(), MAX_JSON)).await?;
         let fields: serde_json::Value = serde_json::from_slice(&body.map_err(DownloadError::Http)?).unwrap_or_default();
         match fields["error"].as_str() {
+            Some(error) if error.contains("not currently serving") => Err(DownloadError::NoLeader),
             Some(error) => Err(DownloadError::Refused(error.into())),
             None if status.is_success() => Ok(fields),
             None => Err(DownloadError::Refused(status.to_string())),

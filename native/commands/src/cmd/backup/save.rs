@@ -26,7 +26,7 @@ use zebu_server::support::entropy;
 use zebu_server::support::files::{self, FileError};
 
 /// The options that can't be combined with those for a directory.
-const DOWNLOAD_OPTIONS: [&str; 3] = ["server", "auth_file", "timeout"];
+const DOWNLOAD_OPTIONS: [&str; 4] = ["server", "auth_file", "timeout", "allow_stale"];
 
 /// Arguments of `zebu backup`.
 #[derive(Debug, clap::Args)]
@@ -75,6 +75,10 @@ pub struct Args {
     /// are writing.
     #[arg(long)]
     allow_fuzzy: bool,
+    /// Also accept a server that has lost its leader. Its data may be out of date. Use this if it has the only copy in
+    /// its memory.
+    #[arg(long)]
+    allow_stale: bool,
     /// Print the result as a JSON object.
     #[arg(long)]
     json: bool,
@@ -184,6 +188,7 @@ fn download(args: &Args, partial: &Path) -> Result<Backup, SaveError> {
         authorization: args.auth_file.as_deref().map_or(Ok(HeaderValue::from_static("ip")), auth_file::read)?,
         tls: args.tls.tls().map_err(SaveError::Tls)?,
         patience: Duration::from_millis(args.timeout.into()),
+        allow_stale: args.allow_stale,
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(SaveError::Runtime)?;
     for url in &args.server {

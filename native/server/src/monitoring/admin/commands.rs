@@ -5,7 +5,7 @@ use super::login::Caller;
 use super::policy::{Action, Attempt};
 use super::response::{failure, long_success, refusal, success};
 use super::restore::Restores;
-use super::snapshot::Snapshots;
+use super::snapshot::{self, Snapshots};
 use super::{clients, quorum, server};
 use crate::audit::AuditResult;
 use crate::config_file::Admin;
@@ -195,7 +195,8 @@ impl Commands {
         let name = command.name();
         let context = &self.context;
         let serving = context.serving();
-        if command.needs_server() && serving.is_none() {
+        let may_be_stale = command == Command::Snapshot && snapshot::may_be_stale(context, &call.query);
+        if command.needs_server() && serving.is_none() && !may_be_stale {
             return failure(name, StatusCode::OK, NOT_SERVING);
         }
 
@@ -214,6 +215,7 @@ impl Commands {
                 Command::Environment => success(name, &server::environment()),
                 Command::SystemProperties => success(name, &server::system_properties(context)),
                 Command::SetTraceMask => self.set_trace_mask(&call),
+                Command::Snapshot => self.snapshots.take(&attempt(Action::Snapshot), &call.query).await,
                 _ => success(name, &server::trace_mask(context)),
             };
         };

@@ -65,7 +65,11 @@ impl Snapshots {
             );
             return failure(command, StatusCode::TOO_MANY_REQUESTS, &what);
         }
-        let taken = if streaming { download(attempt).await } else { write_on_server(context, command).await };
+        let taken = if streaming {
+            download(attempt, may_be_stale(context, query)).await
+        } else {
+            write_on_server(context, command).await
+        };
         taken.unwrap_or_else(|error| {
             context.metrics.counters.snapshot_error_count.fetch_add(1, Relaxed);
             failure(command, StatusCode::INTERNAL_SERVER_ERROR, &format!("can't make the snapshot: {error}"))
@@ -79,11 +83,18 @@ impl Snapshots {
     }
 }
 
-async fn download(attempt: &Attempt) -> Result<Response<Body>, SnapshotFailure> {
+/// Whether the server sends its tree also without a leader. If its files were removed, that may be the only copy.
+pub fn may_be_stale(context: &ServerContext, query: &HashMap<String, String>) -> bool {
+    query.get("allowStale").is_some_and(|text| text.eq_ignore_ascii_case("true")) && context.has_served.load(Relaxed)
+}
+
+async fn download(attempt: &Attempt, may_be_stale: bool) -> Result<Response<Body>, SnapshotFailure> {
     // On the owner thread, so that the role, the ACLs and the tree belong together.
     let again = attempt.clone();
     let begun = attempt.context.inspect(move |server| {
-        server.service().serving()?;
+        if server.service().serving().is_none() && !may_be_stale {
+            return None;
+        }
         Some(again.check_root().map(|()| (TreeAcls::of(&again.context), LiveSnapshot::begin(server.store()))))
     });
     let checked = match begun.await.ok_or(SnapshotFailure::Cancelled)?.ok_or(SnapshotFailure::NoLeader)? {

@@ -1,0 +1,107 @@
+"""The steps of "Removed files" in `docs/operations.md`."""
+
+import json
+import shutil
+
+from backups import ADMIN, BackupTest, admin_port, znodes
+from ensemble import Ensemble, wait_for
+from kazoo.security import make_digest_acl
+from load import Load
+from test_operator import ask_http
+
+READ_ONLY = {"readonlymode.enabled": "true"}
+
+
+def take_files(server):
+    # A removal file by file would race with the server's own temporary files.
+    (server.folder / "version-2").rename(server.folder / "away")
+    (server.folder / "version-2").mkdir()
+
+
+def backup_command(server):
+    return "backup", server.folder / "rescue", "-s", f"127.0.0.1:{admin_port(server)}"
+
+
+class RemovedFiles(BackupTest):
+    def new(self, size=3, **settings):
+        self.ensemble = Ensemble(self._testMethodName, size=size, **{**ADMIN, **settings})
+        self.addCleanup(self.ensemble.close)
+        return self.ensemble
+
+    def rescue(self, server):
+        """Returns the zxid and the file of a backup from the server's memory."""
+        result = json.loads(self.zebu(*backup_command(server), "--allow-stale", "--json"))
+        return int(result["zxid"], 16), result["file"]
+
+    def restore(self, ensemble, file):
+        for server in ensemble.servers.values():
+            if server.process is not None:
+                server.stop()
+        for server in ensemble.servers.values():
+            (server.folder / "version-2").rename(server.folder / "old")
+            self.zebu("restore", file, server.config)
+        ensemble.start()
+
+    def leave_alone(self, ensemble, last):
+        for server in ensemble.servers.values():
+            if server is not last:
+                server.kill()
+        wait_for("it has no leader", lambda: last.mode() not in ("leader", "follower"))
+
+    def test_servers_that_have_lost_all_files_under_load_lose_no_write(self):
+        for size in (1, 3):
+            ensemble = self.new(size).start()
+            load = Load(ensemble)
+            load.wait_for_more(200)
+            for server in ensemble.servers.values():
+                take_files(server)
+            load.wait_for_more(200)
+            load.stop()
+
+            self.restore(ensemble, max(map(self.rescue, ensemble.servers.values()))[1])
+            load.check(self, ensemble)
+
+    def test_the_last_member_is_saved_without_a_leader(self):
+        for role, settings in (("leader", {}), ("follower", {}), ("follower", READ_ONLY)):
+            ensemble = self.new(**settings).start()
+            last = next(server for server in ensemble.servers.values() if server.mode() == role)
+            self.fill(ensemble)
+            expected = znodes(ensemble, last)
+            self.leave_alone(ensemble, last)
+            take_files(last)
+
+            self.assertIn("use --allow-stale", self.zebu(*backup_command(last), code=1))
+            self.restore(ensemble, self.rescue(last)[1])
+            self.assert_has(ensemble, expected)
+
+    def test_a_log_without_snapshots_adds_what_a_stale_backup_lacks(self):
+        ensemble = self.new().start()
+        leader = ensemble.leader()
+        zxid, file = self.rescue(ensemble.followers()[0])
+        self.fill(ensemble)
+        expected = znodes(ensemble, leader)
+        leader.stop()
+        for snapshot in leader.folder.glob("version-2/snapshot.*"):
+            snapshot.unlink()
+
+        command = ("backup", leader.folder / "newest", "--from", leader.config)
+        self.assertIn("copy one of its snapshots", self.zebu(*command, code=1))
+        shutil.copy(file, leader.folder / f"version-2/snapshot.{zxid:x}")
+        self.zebu(*command)
+        self.restore(ensemble, leader.folder / "newest")
+        self.assert_has(ensemble, expected)
+
+    def test_acls_hold_without_a_leader_and_after_a_restart(self):
+        ensemble = self.new().start()
+        last = ensemble.leader()
+        ensemble.client(last).set_acls("/", [make_digest_acl("owner", "secret", all=True)])
+        self.leave_alone(ensemble, last)
+
+        path = "/commands/snapshot?allowStale=true"
+        self.assertIn("access denied", self.zebu(*backup_command(last), "--allow-stale", code=1))
+        self.assertIn("last_zxid", ask_http(last.admin_port, path, "GET", {"Authorization": "digest owner:secret"})[1])
+
+        # In its snapshot, the root is still open.
+        last.stop()
+        last.start()
+        self.assertIn("with --from", self.zebu(*backup_command(last), "--allow-stale", code=1))
