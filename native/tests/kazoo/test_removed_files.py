@@ -4,7 +4,7 @@ import json
 import shutil
 
 from backups import ADMIN, BackupTest, admin_port, znodes
-from ensemble import Ensemble, wait_for
+from ensemble import PATIENCE, Ensemble, wait_for
 from kazoo.security import make_digest_acl
 from load import Load
 from test_operator import ask_http
@@ -44,7 +44,7 @@ class RemovedFiles(BackupTest):
 
     def leave_alone(self, ensemble, last):
         for server in ensemble.servers.values():
-            if server is not last:
+            if server is not last and server.process is not None:
                 server.kill()
         wait_for("it has no leader", lambda: last.mode() not in ("leader", "follower"))
 
@@ -73,6 +73,64 @@ class RemovedFiles(BackupTest):
             self.assertIn("use --allow-stale", self.zebu(*backup_command(last), code=1))
             self.restore(ensemble, self.rescue(last)[1])
             self.assert_has(ensemble, expected)
+
+    def test_a_server_saves_its_memory_when_it_stops_without_any_one_needed_file(self):
+        for pattern in ("log.*", "zebu.server", "*Epoch", "snapshot.*"):
+            ensemble = self.new().start()
+            last = ensemble.leader()
+            self.fill(ensemble)
+            expected = znodes(ensemble, last)
+            self.leave_alone(ensemble, last)
+            for file in last.folder.glob(f"version-2/{pattern}"):
+                file.unlink()
+
+            self.assertEqual(last.stop(), 0)
+            (file,) = last.folder.glob("from-memory.*")
+            self.restore(ensemble, file)
+            self.assert_has(ensemble, expected)
+            last.wait_for_log(f"{file.name}: a server wrote this backup")
+
+    def test_a_server_with_all_its_files_saves_nothing(self):
+        for size in (1, 3):
+            ensemble = self.new(size, snapCount=20).start()
+            load = Load(ensemble)
+            load.wait_for_more(300)
+            for server in ensemble.servers.values():
+                server.stop()
+                self.assertEqual(list(server.folder.glob("from-memory.*")), [])
+                server.start()
+                ensemble.all_serve()
+            load.stop()
+
+    def test_the_last_member_saves_its_memory_when_an_election_makes_it_exit(self):
+        ensemble = self.new().start()
+        last, (behind, _) = ensemble.leader(), ensemble.followers()
+        behind.stop()
+        ensemble.client(last, timeout=600).create("/only-in-memory")
+        expected = znodes(ensemble, last)
+        self.leave_alone(ensemble, last)
+        (last.folder / "version-2").rename(last.folder / "away")
+
+        behind.start()
+        self.assertEqual(last.process.wait(PATIENCE), 3)
+        last.kill()
+        (last.folder / "version-2").mkdir()
+        self.restore(ensemble, next(last.folder.glob("from-memory.*")))
+        self.assert_has(ensemble, expected)
+
+    def test_a_standalone_server_does_not_start_behind_its_backup(self):
+        ensemble = self.new(1).start()
+        server = ensemble[1]
+        self.fill(ensemble)
+        expected = znodes(ensemble, server)
+        take_files(server)
+        server.stop()
+        (file,) = server.folder.glob("from-memory.*")
+
+        self.assertIn("has writes that version-2 lacks", self.zebu("serve", server.config, code=3))
+        self.assertIn(file.name, self.zebu("backup", server.folder / "empty", "--from", server.config, "--json"))
+        self.restore(ensemble, file)
+        self.assert_has(ensemble, expected)
 
     def test_a_log_without_snapshots_adds_what_a_stale_backup_lacks(self):
         ensemble = self.new().start()

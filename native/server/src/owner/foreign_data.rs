@@ -17,6 +17,10 @@ const ERROR_INTERVAL: Duration = Duration::from_secs(60);
 pub const RESTORE_STEPS: &str = "stop all servers and save that data with `zebu backup FILE --from ZOO_CFG`. Then move \
     version-2 away on each server and run `zebu restore FILE ZOO_CFG` there";
 
+/// What an operator must know before any step that stops a server.
+pub const ONLY_COPY: &str = "If files were deleted while a server ran, it may have the only copy in memory: don't stop it, \
+    and see \"Removed files\" in docs/operations.md";
+
 /// What has been logged.
 #[derive(Debug, Default)]
 pub struct ForeignDataLog {
@@ -38,16 +42,16 @@ impl ForeignDataLog {
                 self.error_at = Some(now + ERROR_INTERVAL);
                 error!(
                     "this server's data belongs to another ensemble than that of server {server}: {conflict}. This \
-                     server keeps its data and serves no clients. To join the others, stop it, move version-2 away (in \
-                     dataDir and dataLogDir) and start it. If its data is the right one, {}",
+                     server keeps its data and serves no clients. {ONLY_COPY}. To join the others, stop this server, move \
+                     version-2 away (in dataDir and dataLogDir) and start it. If its data is the right one, {}",
                     way_to_keep_data(peer)
                 );
             } else if peer.phase() == PhaseName::Broadcast && !self.reported.contains(&server) {
                 self.reported.push(server);
                 warn!(
                     "ignoring server {server}, whose data is from another ensemble: {conflict}. Check which data is the \
-                     right one. If it is this ensemble's, stop server {server}, move its version-2 away and start it. \
-                     Otherwise follow the log of server {server}"
+                     right one. {ONLY_COPY}. If this ensemble's data is right, stop server {server}, move its version-2 \
+                     away and start it. Otherwise follow the log of server {server}"
                 );
             }
         }

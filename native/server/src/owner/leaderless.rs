@@ -1,6 +1,6 @@
 //! Warns in the log when a server has not found a leader for a while, and says what is missing.
 
-use crate::owner::foreign_data::{RESTORE_STEPS, stays_out};
+use crate::owner::foreign_data::{ONLY_COPY, RESTORE_STEPS, stays_out};
 use crate::peers::election::Election;
 use std::time::Duration;
 use tracing::warn;
@@ -20,9 +20,8 @@ const SYNC_GRACE: Duration = Duration::from_millis(500);
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The step that loses nothing, for a server that lacks data.
-const PUT_BACK: &str = "If files were deleted while a server ran, it may have the only copy in memory: don't stop it, and \
-    see \"Removed files\" in docs/operations.md. If a disk was not mounted or files were moved, stop that server, put \
-    them back, delete any zebu.damage and start it";
+const PUT_BACK: &str = "If a disk was not mounted or files were moved, stop that server, put them back, delete any \
+    zebu.damage and start it";
 
 /// The same after a change of the members. A quorum without data would serve an empty tree.
 const GO_BACK: &str = "If you have changed the members, and a quorum of the old ones still has its data, go back to \
@@ -164,7 +163,8 @@ fn explain(why: &NoLeader, peer: &Peer) -> Option<String> {
                     format!("{facts}. No data has a quorum. Choose the right one, {RESTORE_STEPS}")
                 }
                 [] => format!(
-                    "{facts}. No data has a quorum. {PUT_BACK}. Otherwise choose the right data, {RESTORE_STEPS}"
+                    "{facts}. No data has a quorum. {ONLY_COPY}. {PUT_BACK}. Otherwise choose the right data, \
+                     {RESTORE_STEPS}"
                 ),
                 _ => format!(
                     "{facts}. Start {}. The data that a quorum has will be served, and the other data is kept",
@@ -213,19 +213,20 @@ fn too_few(
     let start = if silent.is_empty() { String::new() } else { format!("Start {}. ", named(silent)) };
     let step = match (silent, without_data) {
         _ if others_have_all && !damaged.is_empty() && ensemble.is_voter(longest_log) => format!(
-            "{start}{PUT_BACK}. {GO_BACK}. Otherwise, only if {damaged} never served without the other voters and none \
-             of those has an old copy of its disk: stop {damaged}, move version-2 away there and start again",
+            "{start}{ONLY_COPY}. {PUT_BACK}. {GO_BACK}. Otherwise, only if {damaged} never served without the other \
+             voters and none of those has an old copy of its disk: stop {damaged}, move version-2 away there and start \
+             again",
             damaged = named(damaged)
         ),
         ([], _) => {
             format!(
-                "{PUT_BACK}. {GO_BACK}. Otherwise find the newest data that is left, also on observers and damaged disks; \
-                 server {longest_log} reports the longest log. To continue with it, {RESTORE_STEPS}"
+                "{ONLY_COPY}. {PUT_BACK}. {GO_BACK}. Otherwise find the newest data that is left, also on observers \
+                 and damaged disks; server {longest_log} reports the longest log. To continue with it, {RESTORE_STEPS}"
             )
         }
         (_, []) => format!("Start {}, or repair the connection to the election port there", named(silent)),
         _ => format!(
-            "{start}{PUT_BACK}. {GO_BACK}. Only if none of this helps, choose the newest data that is left, \
+            "{start}{ONLY_COPY}. {PUT_BACK}. {GO_BACK}. Only if none of this helps, choose the newest data that is left, \
              {RESTORE_STEPS}"
         ),
     };
@@ -272,7 +273,7 @@ mod tests {
 
         for text in [all_run, too_few(&[last], &[two], &[], one, &three)] {
             let (before_restore, _) = text.split_once(RESTORE_STEPS).unwrap();
-            assert!(before_restore.contains(PUT_BACK) && before_restore.contains(GO_BACK), "{text}");
+            assert!([ONLY_COPY, PUT_BACK, GO_BACK].iter().all(|step| before_restore.contains(step)), "{text}");
         }
 
         let tie = too_few(&[last], &[two], &[two], one, &voters(4));

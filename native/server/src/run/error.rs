@@ -7,6 +7,7 @@ use crate::store::dir::DirError;
 use crate::store::recovery::RecoveryError;
 use crate::support::files::FileError;
 use crate::tls::TlsError;
+use std::path::PathBuf;
 use zebu_protocol::effect::HaltReason;
 
 /// Why a server could not start or had to stop.
@@ -31,6 +32,11 @@ pub enum ServeError {
     System(#[from] std::io::Error),
     #[error("{0}{advice}", advice = if matches!(.0, HaltReason::Diverged(_)) { DIVERGED_ADVICE } else { "" })]
     Halted(HaltReason),
+    #[error(
+        "{}: this backup from the server's memory has writes that version-2 lacks. Restore it, as in \"Removed files\" \
+         in docs/operations.md. To start without these writes, move it to another directory", .0.display()
+    )]
+    BehindBackup(PathBuf),
 }
 
 const DIVERGED_ADVICE: &str = ". Either of them may be wrong, so don't delete any data. Run `zebu data verify` on every \
@@ -42,7 +48,10 @@ impl ServeError {
     pub fn exit_code(&self) -> u8 {
         match self {
             ServeError::Config(_) | ServeError::Audit(_) | ServeError::Tls(_) | ServeError::Kerberos(_) => 2,
-            ServeError::Dir(_) | ServeError::Recovery(_) | ServeError::Halted(HaltReason::Storage(_)) => 3,
+            ServeError::Dir(_)
+            | ServeError::Recovery(_)
+            | ServeError::BehindBackup(_)
+            | ServeError::Halted(HaltReason::Storage(_)) => 3,
             ServeError::Listen(_) => 14,
             ServeError::System(_) | ServeError::Halted(_) => 1,
         }

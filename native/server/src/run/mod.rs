@@ -23,8 +23,10 @@ use crate::space::{self, Monitor, Watched};
 use crate::store::damaged_recovery::{recover_alone, recover_in_ensemble};
 use crate::store::dir::Dirs;
 use crate::store::lineage::{self, LineageWriter};
+use crate::store::live_snapshot::LiveSnapshot;
 use crate::store::members::MemberStore;
 use crate::store::recovery::{RecoveryError, trust_empty};
+use crate::store::rescue;
 use crate::store::settings::Settings;
 use crate::store::snapshots::LastSnapshot;
 use crate::store::thread::Storage;
@@ -44,7 +46,7 @@ use std::{io, thread};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
-use tracing::{info, warn};
+use tracing::{error, info, warn};
 use zebu_protocol::effect::{Effects, HaltReason};
 use zebu_protocol::input::Input;
 use zebu_protocol::lineage::Lineage;
@@ -238,7 +240,28 @@ impl OwnerStart {
         let halted = owner::run(runtime, server, fx, &outputs, readers, lineage_writer, cut_links);
 
         outputs.storage.stop();
+        rescue_if_files_are_gone(&outputs.context);
         halted
+    }
+}
+
+/// A server that has not served has nothing in memory that its files didn't have.
+fn rescue_if_files_are_gone(context: &ServerContext) {
+    if !context.has_served.load(Relaxed) || !context.disk_check.lacks_files(context.last_snapshot.on_disk()) {
+        return;
+    }
+
+    warn!("files were removed while the server ran; saving the data from memory before it ends");
+    match rescue::write(&context.cfg.data_dir, LiveSnapshot::begin(&context.tree)) {
+        Ok(file) => warn!(
+            "the data from memory is in the backup {}. It may be the only copy, so see \"Removed files\" in \
+             docs/operations.md before you start a server",
+            file.display()
+        ),
+        Err(error) => error!(
+            "{error}; the data in memory is lost. Don't stop other servers that have lost files, and see \"Removed \
+             files\" in docs/operations.md"
+        ),
     }
 }
 
@@ -296,6 +319,8 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), Serve
     let joins_others = !cfg.standalone && cfg.ensemble.voters().any(|voter| voter != cfg.id);
     let open = if joins_others { Dirs::open_for_member } else { Dirs::open };
     let dirs = open(&cfg.data_dir, &cfg.data_log_dir, cfg.id)?;
+    rescue::warnings(&dirs.snapshots).iter().for_each(|warning| warn!("{warning}"));
+
     // The recovery writes too. Otherwise a server with a full disk would never get as far as its first purge.
     if let Err(error) = space::purge_if_short(&dirs, &cfg.storage) {
         warn!("autopurge failed: {error}; trying again after the start");
@@ -312,6 +337,8 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), Serve
     };
     if joins_others {
         undo_time_alone(&dirs.snapshots, &mut recovered).map_err(RecoveryError::File)?;
+    } else if let Some(backup) = rescue::newer_than(&dirs.snapshots, &recovered) {
+        return Err(ServeError::BehindBackup(backup));
     }
     Ok((dirs, recovered))
 }

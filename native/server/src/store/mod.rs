@@ -36,6 +36,7 @@ pub mod recovery;
 pub mod replaced_files;
 mod replay_memory;
 pub(crate) mod request;
+pub mod rescue;
 pub(crate) mod settings;
 pub(crate) mod shared_tree;
 mod snapshot_checksum;

@@ -13,6 +13,7 @@ use zebu_server::store::backup::{Backup, Consistency};
 use zebu_server::store::damage_marker;
 use zebu_server::store::inspect::Folders;
 use zebu_server::store::past_state::{self, PastState, PastStateError, Until};
+use zebu_server::store::rescue;
 use zebu_server::store::snapshots::Unusable;
 use zebu_server::support::files::{self, FileError};
 
@@ -40,6 +41,7 @@ pub fn find(source: &Path, log_dir: Option<&Path>) -> Result<Folders, DirectoryE
 pub fn save(folders: &Folders, until: Until, allow_fuzzy: bool, file: &Path) -> Result<WrittenFile, DirectoryError> {
     let PastState { tree, consistency, last, next, mut warnings } = past_state::rebuild(folders, until, allow_fuzzy)?;
     warnings.extend(doubts(folders)?);
+    warnings.extend(rescue::warnings(&folders.snapshots));
 
     write(&tree, create_private(file)?).map_err(FileError::new("can't write", file))?;
     let mut backup = Backup::open(file)?;
