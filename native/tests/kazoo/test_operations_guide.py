@@ -269,6 +269,18 @@ class Guide(EnsembleTest):
         self.assertEqual(server.logged("all data will be copied"), [])
         self.assertEqual(list(server.data().glob("log.*")), [])
 
+    def test_a_server_notices_the_moved_log_without_the_new_setting(self):
+        server = self.begin({})[1]
+        server.stop()
+        for line in procedures()["test_move_the_log_to_another_disk"].splitlines():
+            if line.startswith(("install", "find", "cp")):
+                self.run_line(line, server)
+
+        server.start()
+        self.assertEqual(server.process.wait(PATIENCE), 3)
+        self.assertTrue(server.logged("are missing"))
+        server.kill()
+
     def test_move_the_log_of_a_server_that_has_none_yet(self):
         machines = self.begin(THREE)
         machines.writer.pause()
