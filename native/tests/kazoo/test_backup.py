@@ -10,7 +10,6 @@ from datetime import UTC, datetime, timedelta
 from backups import ADMIN, BackupTest, admin_port, post, znodes
 from command_line import zebu_result
 from ensemble import PATIENCE, Ensemble, free_ports, wait_for
-from load import Load
 from test_operator import ask_http
 from trees import CONFIG
 
