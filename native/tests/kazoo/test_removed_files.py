@@ -128,9 +128,35 @@ class RemovedFiles(BackupTest):
         (file,) = server.folder.glob("from-memory.*")
 
         self.assertIn("has writes that version-2 lacks", self.zebu("serve", server.config, code=3))
+        self.assertIn(file.name, self.zebu("data", "verify", server.config, code=1))
         self.assertIn(file.name, self.zebu("backup", server.folder / "empty", "--from", server.config, "--json"))
         self.restore(ensemble, file)
         self.assert_has(ensemble, expected)
+
+    def test_a_server_whose_data_directory_is_gone_saves_its_memory_elsewhere(self):
+        for gone, place in ((["data"], "log"), (["data", "log"], "")):
+            ensemble = self.new(1)
+            server = ensemble[1]
+            with server.config.open("a") as config:
+                config.write(f"dataDir={server.folder / 'data'}\ndataLogDir={server.folder / 'log'}\n")
+            (server.folder / "data").mkdir()
+            shutil.copy(server.folder / "myid", server.folder / "data")
+            self.fill(ensemble.start())
+            expected = znodes(ensemble, server)
+
+            for name in gone:
+                (server.folder / name).rename(server.folder / f"{name}-away")
+            server.stop()
+            (file,) = (server.folder / place).glob("from-memory.*")
+            shutil.rmtree(server.folder / "log/version-2", ignore_errors=True)
+            (server.folder / "data").mkdir()
+            shutil.copy(server.folder / "myid", server.folder / "data")
+
+            self.assertIn(file.name, self.zebu("serve", server.config, code=3))
+            for name in ("data", "log"):
+                shutil.rmtree(server.folder / name / "version-2")
+            self.zebu("restore", file, server.config)
+            self.assert_has(ensemble.start(), expected)
 
     def test_a_log_without_snapshots_adds_what_a_stale_backup_lacks(self):
         ensemble = self.new().start()

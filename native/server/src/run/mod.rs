@@ -252,17 +252,25 @@ fn rescue_if_files_are_gone(context: &ServerContext) {
     }
 
     warn!("files were removed while the server ran; saving the data from memory before it ends");
-    match rescue::write(&context.cfg.data_dir, LiveSnapshot::begin(&context.tree)) {
-        Ok(file) => warn!(
+    let write = |dir: &PathBuf| {
+        rescue::write(dir, LiveSnapshot::begin(&context.tree)).inspect_err(|error| warn!("{error}")).ok()
+    };
+
+    match rescue_places(&context.cfg).dirs().iter().find_map(write) {
+        Some(file) => warn!(
             "the data from memory is in the backup {}. It may be the only copy, so see \"Removed files\" in \
              docs/operations.md before you start a server",
             file.display()
         ),
-        Err(error) => error!(
-            "{error}; the data in memory is lost. Don't stop other servers that have lost files, and see \"Removed \
-             files\" in docs/operations.md"
+        None => error!(
+            "the data in memory is lost. Don't stop other servers that have lost files, and see \"Removed files\" in \
+             docs/operations.md before you start a server"
         ),
     }
+}
+
+fn rescue_places(cfg: &ZooCfg) -> rescue::Places {
+    rescue::Places::new(&cfg.data_dir, &cfg.data_log_dir, Some(&cfg.file))
 }
 
 /// With another id after a crash, the disk would look wiped to the servers that have heard the first one.
@@ -319,7 +327,8 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), Serve
     let joins_others = !cfg.standalone && cfg.ensemble.voters().any(|voter| voter != cfg.id);
     let open = if joins_others { Dirs::open_for_member } else { Dirs::open };
     let dirs = open(&cfg.data_dir, &cfg.data_log_dir, cfg.id)?;
-    rescue::warnings(&dirs.snapshots).iter().for_each(|warning| warn!("{warning}"));
+    let rescued = rescue_places(cfg);
+    rescued.warnings().iter().for_each(|warning| warn!("{warning}"));
 
     // The recovery writes too. Otherwise a server with a full disk would never get as far as its first purge.
     if let Err(error) = space::purge_if_short(&dirs, &cfg.storage) {
@@ -335,9 +344,10 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), Serve
         let initialize = [cfg.data_log_dir.join("initialize"), cfg.data_dir.join("initialize")];
         recover_in_ensemble(&dirs, metrics, &initialize, cfg.storage.autocreate, cfg.storage.recovery.check_digests)?
     };
+    let last = recovered.entries.last().map_or(recovered.snapshot, |(zxid, _)| *zxid);
     if joins_others {
         undo_time_alone(&dirs.snapshots, &mut recovered).map_err(RecoveryError::File)?;
-    } else if let Some(backup) = rescue::newer_than(&dirs.snapshots, &recovered) {
+    } else if let Some(backup) = rescued.newer_than(last) {
         return Err(ServeError::BehindBackup(backup));
     }
     Ok((dirs, recovered))

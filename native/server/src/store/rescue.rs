@@ -1,6 +1,6 @@
 //! Saves the tree of a server that ends after its files were removed, since its memory may have the only copy.
 //!
-//! The file is a backup beside `version-2`, and no start loads it. As a snapshot it would let a member vote without its
+//! The file is a backup outside `version-2`, and no start loads it. As a snapshot it would let a member vote without its
 //! promises and its last proposals.
 
 use super::live_snapshot::LiveSnapshot;
@@ -9,47 +9,69 @@ use crate::support::files::{self, FileError};
 use std::path::{Path, PathBuf};
 use zebu_protocol::disk::names::Compression;
 use zebu_protocol::id::Zxid;
-use zebu_protocol::server::Recovered;
 
 const PREFIX: &str = "from-memory.";
 const SUFFIX: &str = ".snapshot";
 
-/// Writes the backup into `data_dir`, and returns its path.
-pub(crate) fn write(data_dir: &Path, snapshot: LiveSnapshot) -> Result<PathBuf, FileError> {
+/// The directories for such a backup, the best one first.
+///
+/// A data directory that was removed or unmounted often can't be written any more. Under systemd that even holds after
+/// somebody has created it again.
+#[derive(Debug)]
+pub struct Places(Vec<PathBuf>);
+
+impl Places {
+    /// `dataDir`, `dataLogDir`, and the directory of `zoo.cfg` if that is known.
+    pub fn new(data_dir: &Path, log_dir: &Path, config: Option<&Path>) -> Places {
+        let mut dirs: Vec<PathBuf> = Vec::new();
+        for dir in [data_dir, log_dir].into_iter().chain(config.map(files::folder_of)) {
+            if !dirs.iter().any(|known| known == dir || files::is_same(known, dir)) {
+                dirs.push(dir.into());
+            }
+        }
+        Places(dirs)
+    }
+
+    pub(crate) fn dirs(&self) -> &[PathBuf] {
+        &self.0
+    }
+
+    /// A warning for each backup in them.
+    pub fn warnings(&self) -> Vec<String> {
+        let describe = |(_, path): (Zxid, PathBuf)| {
+            format!(
+                "{}: a server wrote this backup after its files were removed. It may have writes that version-2 lacks, \
+                 so see \"Removed files\" in docs/operations.md. If no znodes are missing, delete it",
+                path.display()
+            )
+        };
+        self.backups().map(describe).collect()
+    }
+
+    /// A backup that goes further than `last`, the last transaction in the files of the server.
+    pub fn newer_than(&self, last: Zxid) -> Option<PathBuf> {
+        self.backups().max().filter(|(zxid, _)| *zxid > last).map(|(_, path)| path)
+    }
+
+    fn backups(&self) -> impl Iterator<Item = (Zxid, PathBuf)> {
+        // The parent of a copy may be any folder, also one that this user can't list.
+        let all = self.0.iter().flat_map(|dir| files::listing(dir).unwrap_or_default());
+
+        all.filter_map(|(name, path)| {
+            let hex = name.strip_prefix(PREFIX)?.strip_suffix(SUFFIX)?;
+            Some((Zxid(i64::from_str_radix(hex, 16).ok()?), path))
+        })
+    }
+}
+
+/// Writes the backup into `dir`, and returns its path.
+pub(crate) fn write(dir: &Path, snapshot: LiveSnapshot) -> Result<PathBuf, FileError> {
     let zxid = snapshot.zxid();
-    let path = data_dir.join(format!("{PREFIX}{:x}{SUFFIX}", zxid.0));
+    let path = dir.join(format!("{PREFIX}{:x}{SUFFIX}", zxid.0));
 
     // The log has ended, so it needs no reserve.
     snapshots::create(&path, Compression::None, 0, |out| {
         snapshot.write_file(Some(zxid), |piece| out.write_all(&piece))
     })?;
     Ok(path)
-}
-
-/// A warning for each such backup beside `snapshot_dir`, which is a `version-2`.
-pub fn warnings(snapshot_dir: &Path) -> Vec<String> {
-    let describe = |(_, path): (Zxid, PathBuf)| {
-        format!(
-            "{}: a server wrote this backup after its files were removed. It may have writes that version-2 lacks, so \
-             see \"Removed files\" in docs/operations.md. If no znodes are missing, delete it",
-            path.display()
-        )
-    };
-    find(snapshot_dir).map(describe).collect()
-}
-
-/// A backup that goes further than the files of the server.
-pub(crate) fn newer_than(snapshot_dir: &Path, recovered: &Recovered) -> Option<PathBuf> {
-    let last = recovered.entries.last().map_or(recovered.snapshot, |(zxid, _)| *zxid);
-    find(snapshot_dir).max().filter(|(zxid, _)| *zxid > last).map(|(_, path)| path)
-}
-
-fn find(snapshot_dir: &Path) -> impl Iterator<Item = (Zxid, PathBuf)> {
-    // The parent of a copy may be any folder, also one that this user can't list.
-    let beside = files::listing(files::folder_of(snapshot_dir)).unwrap_or_default();
-
-    beside.into_iter().filter_map(|(name, path)| {
-        let hex = name.strip_prefix(PREFIX)?.strip_suffix(SUFFIX)?;
-        Some((Zxid(i64::from_str_radix(hex, 16).ok()?), path))
-    })
 }

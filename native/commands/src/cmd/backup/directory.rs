@@ -13,7 +13,6 @@ use zebu_server::store::backup::{Backup, Consistency};
 use zebu_server::store::damage_marker;
 use zebu_server::store::inspect::Folders;
 use zebu_server::store::past_state::{self, PastState, PastStateError, Until};
-use zebu_server::store::rescue;
 use zebu_server::store::snapshots::Unusable;
 use zebu_server::support::files::{self, FileError};
 
@@ -31,17 +30,18 @@ pub enum DirectoryError {
 }
 
 /// The folders of a data directory, or those that a `zoo.cfg` names.
-pub fn find(source: &Path, log_dir: Option<&Path>) -> Result<Folders, DirectoryError> {
+pub fn find(source: &Path, log_dir: Option<&Path>) -> Result<Location, DirectoryError> {
     let location = Location::find(source, log_dir)?;
     location.require_whole()?;
-    Ok(location.folders)
+    Ok(location)
 }
 
 /// Writes the state at `until` to the new `file`, and verifies it. The caller removes the file after an error.
-pub fn save(folders: &Folders, until: Until, allow_fuzzy: bool, file: &Path) -> Result<WrittenFile, DirectoryError> {
+pub fn save(source: &Location, until: Until, allow_fuzzy: bool, file: &Path) -> Result<WrittenFile, DirectoryError> {
+    let folders = &source.folders;
     let PastState { tree, consistency, last, next, mut warnings } = past_state::rebuild(folders, until, allow_fuzzy)?;
     warnings.extend(doubts(folders)?);
-    warnings.extend(rescue::warnings(&folders.snapshots));
+    warnings.extend(source.rescue_places().warnings());
 
     write(&tree, create_private(file)?).map_err(FileError::new("can't write", file))?;
     let mut backup = Backup::open(file)?;

@@ -130,12 +130,12 @@ fn empty(dirs: &Dirs) -> Result<(), FileError> {
 
 /// Makes a backup of a data directory, in a temporary file on the disk that gets the data.
 fn open_directory(args: &Args, cfg: &ZooCfg) -> Result<WrittenFile, RestoreError> {
-    let folders = directory::find(&args.file, args.log_dir.as_deref())?;
+    let location = directory::find(&args.file, args.log_dir.as_deref())?;
     let place = cfg.data_dir.ancestors().find(|dir| dir.is_dir()).unwrap_or(Path::new("."));
     let file = place.join(format!("restore.{:x}.tmp", entropy::seed()));
     remove_when_stopped(&file)?;
 
-    let saved = directory::save(&folders, Until::End, false, &file);
+    let saved = directory::save(&location, Until::End, false, &file);
     // The backup keeps the file open.
     files::remove(&file)?;
     Ok(saved?)

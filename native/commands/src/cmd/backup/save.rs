@@ -163,14 +163,15 @@ fn save(args: &Args) -> Result<WrittenFile, SaveError> {
 }
 
 fn from_directory(args: &Args, source: &Path, partial: &Path) -> Result<WrittenFile, SaveError> {
-    let folders = directory::find(source, args.log_dir.as_deref())?;
+    let location = directory::find(source, args.log_dir.as_deref())?;
+    let folders = &location.folders;
     if [&folders.snapshots, &folders.logs].iter().any(|dir| files::is_same(dir, files::folder_of(&args.file))) {
         return Err(SaveError::InSource(args.file.clone()));
     }
 
     let time = args.until_time.map(|time| Until::Time(time.as_millisecond()));
     let until = args.until_zxid.map(Until::Zxid).or(time).unwrap_or(Until::End);
-    let mut outcome = directory::save(&folders, until, args.allow_fuzzy, partial)?;
+    let mut outcome = directory::save(&location, until, args.allow_fuzzy, partial)?;
     match (args.until_time, &outcome.next) {
         (Some(time), None) => outcome
             .warnings

@@ -57,10 +57,11 @@ pub(super) fn execute(out: &mut dyn Write, args: Args) -> Result<CheckStatus, Fa
     }
 
     let cfg = location.config.as_deref().map(RecoveryCfg::read).transpose().map_err(|e| e.to_string())?;
-    verify(out, &location.folders, cfg.unwrap_or_default(), json)
+    verify(out, &location, cfg.unwrap_or_default(), json)
 }
 
-fn verify(out: &mut dyn Write, folders: &Folders, cfg: RecoveryCfg, json: bool) -> Result<CheckStatus, Failed> {
+fn verify(out: &mut dyn Write, location: &Location, cfg: RecoveryCfg, json: bool) -> Result<CheckStatus, Failed> {
+    let folders = &location.folders;
     let in_use = folders.in_use();
     let snapshots = files::snapshots(&folders.snapshots).map_err(|e| e.to_string())?;
     let logs = files::logs(&folders.logs).map_err(|e| e.to_string())?;
@@ -86,6 +87,16 @@ fn verify(out: &mut dyn Write, folders: &Folders, cfg: RecoveryCfg, json: bool) 
     let start = try_start(folders, cfg)?;
     bar.finish_and_clear();
     sound &= start.as_ref().is_ok_and(|start| start.diverged.is_none() && start.possible_damage.is_none());
+
+    if let Some(backup) = start.as_ref().ok().and_then(|start| location.rescue_places().newer_than(start.last)) {
+        sound = false;
+        say_error!(
+            "zebu data: {}: this backup from the server's memory has writes that these files lack, so a standalone \
+             server would not start. See \"Removed files\" in docs/operations.md",
+            backup.display()
+        );
+    }
+
     if json {
         let (snapshots, logs) = said;
         line(

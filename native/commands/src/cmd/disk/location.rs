@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use zebu_protocol::disk::names;
 use zebu_server::config_file::{ConfigError, DataDirs, properties};
 use zebu_server::store::inspect::{Folders, NoData, find_inside};
-use zebu_server::store::{dir_marker, replaced_files};
+use zebu_server::store::{dir_marker, replaced_files, rescue};
 use zebu_server::support::files::{self, FileError};
 
 /// A larger file is not taken for a configuration by its content.
@@ -113,6 +113,12 @@ impl Location {
             None => folder("dataLogDir", logs)?,
         };
         Ok(Location { folders: Folders { snapshots, logs }, config: Some(file.into()), retain: Some(retain) })
+    }
+
+    /// Where the server leaves a backup if its files are removed.
+    pub fn rescue_places(&self) -> rescue::Places {
+        let Folders { snapshots, logs } = &self.folders;
+        rescue::Places::new(files::folder_of(snapshots), files::folder_of(logs), self.config.as_deref())
     }
 
     /// Fails if the folders show that the server's snapshots or logs are somewhere else.
