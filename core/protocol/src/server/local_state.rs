@@ -22,6 +22,9 @@ pub(super) struct LocalState {
     /// never committed. It is not shown to clients before this server leads or has joined a leader. After a restart
     /// this is recognised by a promised epoch that has not started. It is not recognised if the server was stopped
     /// between NEWLEADER and UPTODATE, so read-only service may then show such a state.
+    ///
+    /// The same holds after a start with transactions outside the tree. They may never be committed, and without them
+    /// the tree may be months old.
     pub is_state_unconfirmed: bool,
 }
 
