@@ -170,9 +170,9 @@ class Identity(EnsembleTest):
 
     def test_a_server_without_its_data_serves_no_reads_and_says_what_helps(self):
         ensemble = self.begin(**{"readonlymode.enabled": "true"})
-        self.stop_all()
+        ensemble[3].stop()
+        ensemble[2].stop()
         shutil.rmtree(ensemble[2].data())
-        ensemble[1].start()
         ensemble[2].start()
 
         wait_for("server 1 serves reads", lambda: ensemble[1].mode() == "read-only")
