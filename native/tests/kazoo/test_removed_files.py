@@ -158,6 +158,26 @@ class RemovedFiles(BackupTest):
             self.zebu("restore", file, server.config)
             self.assert_has(ensemble.start(), expected)
 
+    def test_with_db_autocreate_false_a_standalone_server_starts_empty_only_on_request(self):
+        ensemble = self.new(1, **{"db.autocreate": "false"})
+        server = ensemble[1]
+        for _ in range(2):
+            self.assertIn("db.autocreate is false", self.zebu("serve", server.config, code=3))
+
+        (server.folder / "initialize").touch()
+        ensemble.start()
+        self.assertFalse((server.folder / "initialize").exists())
+        server.stop()
+        self.fill(ensemble.start())
+        expected = znodes(ensemble, server)
+        file, _ = self.backup(server)
+
+        server.stop()
+        take_files(server)
+        self.assertIn("db.autocreate is false", self.zebu("serve", server.config, code=3))
+        self.restore(ensemble, file)
+        self.assert_has(ensemble, expected)
+
     def test_a_log_without_snapshots_adds_what_a_stale_backup_lacks(self):
         ensemble = self.new().start()
         leader = ensemble.leader()

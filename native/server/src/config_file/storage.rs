@@ -11,7 +11,7 @@ use zebu_protocol::disk::names::Compression;
 pub struct StorageCfg {
     /// `preAllocSize` in bytes; 0 turns it off.
     pub pre_alloc: u64,
-    /// `db.autocreate`: a server with empty data directories may vote without a file `initialize`.
+    /// `db.autocreate`: a server with empty data directories may vote, or start alone, without a file `initialize`.
     pub autocreate: bool,
     /// Which files a start accepts.
     pub recovery: RecoveryCfg,

@@ -37,6 +37,11 @@ pub enum ServeError {
          in docs/operations.md. To start without these writes, move it to another directory", .0.display()
     )]
     BehindBackup(PathBuf),
+    #[error(
+        "{}: there is no data, and db.autocreate is false. Check that the disk is mounted, or restore a backup. To start \
+         with an empty tree, create the file \"initialize\" in this directory", .0.display()
+    )]
+    Empty(PathBuf),
 }
 
 const DIVERGED_ADVICE: &str = ". Either of them may be wrong, so don't delete any data. Run `zebu data verify` on every \
@@ -51,6 +56,7 @@ impl ServeError {
             ServeError::Dir(_)
             | ServeError::Recovery(_)
             | ServeError::BehindBackup(_)
+            | ServeError::Empty(_)
             | ServeError::Halted(HaltReason::Storage(_)) => 3,
             ServeError::Listen(_) => 14,
             ServeError::System(_) | ServeError::Halted(_) => 1,

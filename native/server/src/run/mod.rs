@@ -20,7 +20,7 @@ use crate::owner::{self, Outputs};
 use crate::ports::client_port::port::ClientPort;
 use crate::ports::observer_port;
 use crate::space::{self, Monitor, Watched};
-use crate::store::damaged_recovery::{recover_alone, recover_in_ensemble};
+use crate::store::damaged_recovery::{recover_alone, recover_in_ensemble, take_initialize};
 use crate::store::dir::Dirs;
 use crate::store::lineage::{self, LineageWriter};
 use crate::store::live_snapshot::LiveSnapshot;
@@ -52,6 +52,7 @@ use zebu_protocol::input::Input;
 use zebu_protocol::lineage::Lineage;
 use zebu_protocol::server::{Recovered, Server};
 use zebu_protocol::zab::Peer;
+use zebu_protocol::zab::disk_integrity::DiskIntegrity;
 
 /// How long a server that stops waits until its journal of incidents is stored.
 const LAST_JOURNAL: Duration = Duration::from_millis(500);
@@ -338,10 +339,10 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), Serve
         trust_empty(&dirs)?;
     }
 
+    let initialize = [cfg.data_log_dir.join("initialize"), cfg.data_dir.join("initialize")];
     let mut recovered = if cfg.standalone {
         recover_alone(&dirs, metrics, cfg.storage.recovery.check_digests)?
     } else {
-        let initialize = [cfg.data_log_dir.join("initialize"), cfg.data_dir.join("initialize")];
         recover_in_ensemble(&dirs, metrics, &initialize, cfg.storage.autocreate, cfg.storage.recovery.check_digests)?
     };
     let last = recovered.entries.last().map_or(recovered.snapshot, |(zxid, _)| *zxid);
@@ -350,7 +351,24 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), Serve
     } else if let Some(backup) = rescued.newer_than(last) {
         return Err(ServeError::BehindBackup(backup));
     }
+    if cfg.standalone {
+        refuse_unintended_empty_start(cfg, &initialize, &recovered)?;
+    }
     Ok((dirs, recovered))
+}
+
+/// An empty member waits for the others. A standalone server has nobody to wait for.
+fn refuse_unintended_empty_start(
+    cfg: &ZooCfg,
+    initialize: &[PathBuf],
+    recovered: &Recovered,
+) -> Result<(), ServeError> {
+    let meant_empty = take_initialize(initialize).map_err(RecoveryError::File)?;
+
+    if recovered.integrity == DiskIntegrity::Empty && !meant_empty && !cfg.storage.autocreate {
+        return Err(ServeError::Empty(cfg.data_dir.clone()));
+    }
+    Ok(())
 }
 
 /// Brings the members in `cfg` up to date, if its files have missed a reconfiguration.

@@ -9,8 +9,8 @@ use super::log_source::FileSource;
 use super::recovery::{RecoveryError, ServerMode, recover};
 use super::{epochs, install, lineage};
 use crate::metrics::Metrics;
-use crate::support::files::{self, ReadAhead};
-use std::path::{Path, PathBuf};
+use crate::support::files::{self, FileError, ReadAhead};
+use std::path::PathBuf;
 use tracing::{error, info, warn};
 use zebu_protocol::disk::survey::{Survey, survey_sources};
 use zebu_protocol::id::{Epoch, Zxid};
@@ -31,6 +31,16 @@ pub(crate) fn recover_alone(dirs: &Dirs, metrics: &Metrics, check_digests: bool)
     Ok(recovered)
 }
 
+/// Whether one of these files marks an empty data directory as intended. Removes them, since they are for one start.
+pub(crate) fn take_initialize(initialize: &[PathBuf]) -> Result<bool, FileError> {
+    let found: Vec<_> = initialize.iter().filter(|file| file.exists()).collect();
+    for file in &found {
+        files::remove(file)?;
+        files::sync_dir(files::folder_of(file))?;
+    }
+    Ok(!found.is_empty())
+}
+
 /// Like [`recover`], for a server that can copy lost data from others. `initialize` are the files that mark an empty data
 /// directory as intentionally empty. With `autocreate` they are not needed.
 ///
@@ -43,11 +53,7 @@ pub fn recover_in_ensemble(
     autocreate: bool,
     check_digests: bool,
 ) -> Result<Recovered, RecoveryError> {
-    let meant_empty = initialize.iter().any(|file| file.exists());
-    for file in initialize.iter().filter(|file| file.exists()) {
-        files::remove(file)?;
-        files::sync_dir(file.parent().unwrap_or(Path::new(".")))?;
-    }
+    let meant_empty = take_initialize(initialize)?;
     let found = match recover(dirs, metrics, ServerMode::Ensemble, check_digests) {
         Ok(found) if is_marked(&dirs.snapshots) || is_marked(&dirs.logs) => {
             let last = found.entries.last().map_or(found.snapshot, |(zxid, _)| *zxid);
