@@ -127,6 +127,10 @@ class RemovedFiles(BackupTest):
         server.stop()
         (file,) = server.folder.glob("from-memory.*")
 
+        interrupted = file.rename(f"{file}.tmp")
+        self.assertIn("incomplete", self.zebu("serve", server.config, code=3))
+        interrupted.rename(file)
+
         self.assertIn("has writes that version-2 lacks", self.zebu("serve", server.config, code=3))
         self.assertIn(file.name, self.zebu("data", "verify", server.config, code=1))
         self.assertIn(file.name, self.zebu("backup", server.folder / "empty", "--from", server.config, "--json"))

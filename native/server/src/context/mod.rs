@@ -105,6 +105,8 @@ pub struct ServerContext {
     pub serving: Mutex<Option<Serving>>,
     /// Whether it has served clients since its start. Until then, its tree may be that of an old snapshot, with old ACLs.
     pub has_served: AtomicBool,
+    /// Whether more of the backup from memory was written since the watchdog's last check.
+    pub has_rescued_more: AtomicBool,
     /// Whether a shutdown was requested.
     pub is_stopping: AtomicBool,
     /// The metrics.
@@ -146,6 +148,7 @@ impl ServerContext {
             checkup: tokio::sync::Mutex::default(),
             serving: Mutex::new(None),
             has_served: AtomicBool::new(false),
+            has_rescued_more: AtomicBool::new(false),
             is_stopping: AtomicBool::new(false),
             metrics,
             trace: TraceMask::default(),

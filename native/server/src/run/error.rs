@@ -5,6 +5,7 @@ use crate::kerberos::KerberosError;
 use crate::net::listen::ListenError;
 use crate::store::dir::DirError;
 use crate::store::recovery::RecoveryError;
+use crate::store::rescue;
 use crate::support::files::FileError;
 use crate::tls::TlsError;
 use std::path::PathBuf;
@@ -33,8 +34,8 @@ pub enum ServeError {
     #[error("{0}{advice}", advice = if matches!(.0, HaltReason::Diverged(_)) { DIVERGED_ADVICE } else { "" })]
     Halted(HaltReason),
     #[error(
-        "{}: this backup from the server's memory has writes that version-2 lacks. Restore it, as in \"Removed files\" \
-         in docs/operations.md. To start without these writes, move it to another directory", .0.display()
+        "{}: this backup from the server's memory has writes that version-2 lacks. Follow \"Removed files\" in \
+         docs/operations.md. To start without these writes, move it to /root or another place", rescue::describe_file(.0)
     )]
     BehindBackup(PathBuf),
     #[error(

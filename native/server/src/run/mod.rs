@@ -253,8 +253,9 @@ fn rescue_if_files_are_gone(context: &ServerContext) {
     }
 
     warn!("files were removed while the server ran; saving the data from memory before it ends");
+    let on_progress = || context.has_rescued_more.store(true, Relaxed);
     let write = |dir: &PathBuf| {
-        rescue::write(dir, LiveSnapshot::begin(&context.tree)).inspect_err(|error| warn!("{error}")).ok()
+        rescue::write(dir, LiveSnapshot::begin(&context.tree), on_progress).inspect_err(|error| warn!("{error}")).ok()
     };
 
     match rescue_places(&context.cfg).dirs().iter().find_map(write) {

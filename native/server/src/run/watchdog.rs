@@ -40,7 +40,8 @@ impl Watchdog {
 
             let before = std::mem::replace(&mut cpu_time, own_cpu_time().unwrap_or_default());
             let state = State::of(&self.context);
-            let is_alive = self.ask() || state.may_take_long(cpu_time.saturating_sub(before));
+            let is_rescuing = self.context.has_rescued_more.swap(false, Relaxed);
+            let is_alive = self.ask() || is_rescuing || state.may_take_long(cpu_time.saturating_sub(before));
             missed = if is_alive { 0 } else { missed + 1 };
 
             if missed >= MAX_MISSED_CHECKS {

@@ -42,7 +42,7 @@ impl Places {
             format!(
                 "{}: a server wrote this backup after its files were removed. It may have writes that version-2 lacks, \
                  so see \"Removed files\" in docs/operations.md. If no znodes are missing, delete it",
-                path.display()
+                describe_file(&path)
             )
         };
         self.backups().map(describe).collect()
@@ -58,20 +58,27 @@ impl Places {
         let all = self.0.iter().flat_map(|dir| files::listing(dir).unwrap_or_default());
 
         all.filter_map(|(name, path)| {
-            let hex = name.strip_prefix(PREFIX)?.strip_suffix(SUFFIX)?;
+            // An interrupted one can't be restored, but it shows that the files lack writes.
+            let hex = name.strip_prefix(PREFIX)?.trim_end_matches(".tmp").strip_suffix(SUFFIX)?;
             Some((Zxid(i64::from_str_radix(hex, 16).ok()?), path))
         })
     }
 }
 
+/// The path of a backup, and whether it was interrupted.
+pub fn describe_file(path: &Path) -> String {
+    let is_incomplete = path.extension().is_some_and(|extension| extension == "tmp");
+    format!("{}{}", path.display(), if is_incomplete { " (incomplete, and can't be restored)" } else { "" })
+}
+
 /// Writes the backup into `dir`, and returns its path.
-pub(crate) fn write(dir: &Path, snapshot: LiveSnapshot) -> Result<PathBuf, FileError> {
+pub(crate) fn write(dir: &Path, snapshot: LiveSnapshot, on_progress: impl Fn()) -> Result<PathBuf, FileError> {
     let zxid = snapshot.zxid();
     let path = dir.join(format!("{PREFIX}{:x}{SUFFIX}", zxid.0));
 
     // The log has ended, so it needs no reserve.
     snapshots::create(&path, Compression::None, 0, |out| {
-        snapshot.write_file(Some(zxid), |piece| out.write_all(&piece))
+        snapshot.write_file(Some(zxid), |piece| out.write_all(&piece).inspect(|()| on_progress()))
     })?;
     Ok(path)
 }

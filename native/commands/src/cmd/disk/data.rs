@@ -9,6 +9,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use zebu_server::config_file::RecoveryCfg;
 use zebu_server::store::inspect::{self, Folders, LogFacts, SnapshotFacts, StartError, StartFacts};
+use zebu_server::store::rescue;
 use zebu_server::support::files;
 
 /// How often the recovery is tried beside a server that purges.
@@ -93,7 +94,7 @@ fn verify(out: &mut dyn Write, location: &Location, cfg: RecoveryCfg, json: bool
         say_error!(
             "zebu data: {}: this backup from the server's memory has writes that these files lack, so a standalone \
              server would not start. See \"Removed files\" in docs/operations.md",
-            backup.display()
+            rescue::describe_file(&backup)
         );
     }
 
