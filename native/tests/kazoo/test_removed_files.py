@@ -137,6 +137,15 @@ class RemovedFiles(BackupTest):
         self.restore(ensemble, file)
         self.assert_has(ensemble, expected)
 
+    def test_a_failed_backup_of_the_directory_names_the_one_from_memory(self):
+        ensemble = self.new(1).start()
+        server = ensemble[1]
+        self.fill(ensemble)
+        next(server.folder.glob("version-2/log.*")).unlink()
+        server.stop()
+
+        self.assertIn("from-memory.", self.zebu("backup", server.folder / "new", "--from", server.config, code=1))
+
     def test_a_server_whose_data_directory_is_gone_saves_its_memory_elsewhere(self):
         for gone, place in ((["data"], "log"), (["data", "log"], "")):
             ensemble = self.new(1)

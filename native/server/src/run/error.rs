@@ -35,7 +35,7 @@ pub enum ServeError {
     Halted(HaltReason),
     #[error(
         "{}: this backup from the server's memory has writes that version-2 lacks. Follow \"Removed files\" in \
-         docs/operations.md. To start without these writes, move it to /root or another place", rescue::describe_file(.0)
+         docs/operations.md. To start without these writes, move it to another directory", rescue::describe_file(.0)
     )]
     BehindBackup(PathBuf),
     #[error(

@@ -2,6 +2,7 @@
 
 use super::outcome::WrittenFile;
 use crate::cmd::disk::location::{Location, LocationError};
+use crate::output::say_error;
 use std::fs::File;
 use std::io::{self, Write as _};
 use std::path::Path;
@@ -39,9 +40,13 @@ pub fn find(source: &Path, log_dir: Option<&Path>) -> Result<Location, Directory
 /// Writes the state at `until` to the new `file`, and verifies it. The caller removes the file after an error.
 pub fn save(source: &Location, until: Until, allow_fuzzy: bool, file: &Path) -> Result<WrittenFile, DirectoryError> {
     let folders = &source.folders;
-    let PastState { tree, consistency, last, next, mut warnings } = past_state::rebuild(folders, until, allow_fuzzy)?;
+    let rescued = source.rescue_places().warnings();
+
+    // Such a backup helps most if the directory is of no use.
+    let PastState { tree, consistency, last, next, mut warnings } = past_state::rebuild(folders, until, allow_fuzzy)
+        .inspect_err(|_| rescued.iter().for_each(|warning| say_error!("warning: {warning}")))?;
     warnings.extend(doubts(folders)?);
-    warnings.extend(source.rescue_places().warnings());
+    warnings.extend(rescued);
 
     write(&tree, create_private(file)?).map_err(FileError::new("can't write", file))?;
     let mut backup = Backup::open(file)?;

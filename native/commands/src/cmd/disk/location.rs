@@ -45,9 +45,9 @@ pub enum LocationError {
     #[error("{} is a single snapshot or log; give its directory, or the server's zoo.cfg", .0.display())]
     SingleFile(PathBuf),
     #[error(
-        "{} doesn't have this server's logs; give its zoo.cfg, or its dataLogDir with --log-dir. If these are the right \
-         logs, remove the file zebu.server beside the snapshots. If they are lost, restore the newest snapshot file, \
-         which lacks the last transactions", .0.display()
+        "{} doesn't have this server's logs; give its zoo.cfg, or its dataLogDir with --log-dir, and check that this \
+         disk is mounted. If these are the right logs, remove the file zebu.server beside the snapshots. If they are \
+         lost, restore the newest snapshot file, which lacks the last transactions", .0.display()
     )]
     LogsElsewhere(PathBuf),
     #[error(
