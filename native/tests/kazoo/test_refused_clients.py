@@ -169,8 +169,9 @@ class Reasons(RefusalTest):
         self.assert_refused(self.start(3, running=1))
 
     def test_read_only(self):
-        server = self.start(3, running=1, **{"readonlymode.enabled": "true"})
-        wait_for("it is read-only", server.mode)
+        server = self.start(2, **{"readonlymode.enabled": "true"})
+        self.ensemble[2].kill()
+        wait_for("it is read-only", lambda: server.mode() == "read-only")
         self.assert_refused(server)
         shell = zebu("cli", "-s", server.address, "--read-only", "--timeout", "1000", "ls", "/")
         self.assertIn("localSessionsEnabled", shell.stderr)

@@ -24,7 +24,7 @@ pub(super) struct LocalState {
     /// between NEWLEADER and UPTODATE, so read-only service may then show such a state.
     ///
     /// The same holds after a start with transactions outside the tree. They may never be committed, and without them
-    /// the tree may be months old.
+    /// the tree may be months old. And it holds for an empty disk, which may have replaced one with data.
     pub is_state_unconfirmed: bool,
 }
 

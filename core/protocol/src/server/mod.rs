@@ -173,7 +173,8 @@ impl<R: ReadStore> Server<R> {
     ) -> Server<R> {
         let Recovered { accepted, current, tree, snapshot, replayed, entries, integrity } = recovered;
         let mut service = Service::new(&config, seed, now);
-        service.local.is_state_unconfirmed = accepted > current || integrity.is_incomplete() || !entries.is_empty();
+        service.local.is_state_unconfirmed =
+            accepted > current || integrity != DiskIntegrity::Intact || !entries.is_empty();
         service.count_replayed(replayed);
         let history = History::new(snapshot, entries);
         ServiceStateMachine { service: &mut service, store: &mut store, now }.replace(tree);

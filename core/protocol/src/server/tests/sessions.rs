@@ -492,13 +492,16 @@ fn read_only_servers_accept_only_some_clients() {
 fn uncommitted_state_is_not_served() {
     use crate::wire::notification::{Notification, Vote};
     use crate::wire::peer::PeerMsg;
-    for (snap, accepted, expected) in [(false, 0, true), (true, 0, false), (false, 1, false)] {
+    use DiskIntegrity::{Empty, Intact};
+    for (snap, accepted, integrity, expected) in
+        [(false, 0, Intact, true), (true, 0, Intact, false), (false, 1, Intact, false), (false, 0, Empty, false)]
+    {
         let ensemble = Net::new(3, 0).ensemble;
         let mut config = Config::new(ServerId(1), ensemble);
         config.service.read_only = true;
         let mut now = Now { mono: Instant::ZERO, wall_ms: 0 };
         let mut fx = Effects::quiet();
-        let disk = Recovered { accepted: Epoch(accepted), ..Recovered::empty() };
+        let disk = Recovered { accepted: Epoch(accepted), integrity, ..Recovered::empty() };
         let mut server = Server::start(config, 1, disk, Unshared::default(), now, &mut fx);
         let mut step = |now, input| {
             let mut queue = VecDeque::from([input]);
@@ -550,7 +553,7 @@ fn uncommitted_state_is_not_served() {
                 _ => break,
             }
         }
-        assert_eq!(served, expected, "snapshot {snap}, promised {accepted}");
+        assert_eq!(served, expected, "snapshot {snap}, promised {accepted}, {integrity:?}");
     }
 }
 
