@@ -214,3 +214,4 @@ class CutLogs(EnsembleTest):
 
     def test_a_member_still_has_to_copy_the_data(self):
         self.assertTrue(self.is_marked_after_running_alone(3))
+        self.ensemble[1].wait_for_log("delete this file before you add servers")

@@ -354,6 +354,11 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), Serve
     }
     if cfg.standalone {
         refuse_unintended_empty_start(cfg, &initialize, &recovered)?;
+    } else if !joins_others && recovered.integrity.is_incomplete() {
+        warn!(
+            "this server is the only voter, so there is no leader to copy data from. Unless it is new, restore a backup, \
+             as in \"Repair damaged files\" in docs/operations.md"
+        );
     }
     Ok((dirs, recovered))
 }

@@ -27,6 +27,12 @@ pub(crate) fn recover_alone(dirs: &Dirs, metrics: &Metrics, check_digests: bool)
     // Nobody has what it has lost. With the marker, it could not vote after it has grown to an ensemble.
     if lineage::read(&dirs.snapshots)?.is_only_copy() {
         damage_marker::unmark(&dirs.snapshots, &dirs.logs)?;
+    } else if let Some(marked) = [&dirs.snapshots, &dirs.logs].into_iter().find(|dir| is_marked(dir)) {
+        warn!(
+            "{}: this server was damaged, and was a member of an ensemble. As a member it would give up its data for a \
+             leader's. If it has the only copy, delete this file before you add servers",
+            marked.join(damage_marker::MARKER).display()
+        );
     }
     Ok(recovered)
 }
@@ -83,7 +89,7 @@ pub fn recover_in_ensemble(
             warn!(
                 "the data directory is empty and the file \"initialize\" does not exist, so this server will not vote \
                  until it has synced with a leader. If the other voters have all data but are no quorum without it, create \
-                 that file in dataDir and restart this server"
+                 that file in dataDir and restart this server. If this is a new ensemble, do that on all servers"
             );
             DiskIntegrity::Lost { known: Zxid::ZERO }
         }
