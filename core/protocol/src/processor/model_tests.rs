@@ -171,6 +171,10 @@ impl Model {
                 let mut results = Vec::new();
                 for op in ops {
                     match self.run(session, zxid, time, op) {
+                        // It is logged as a create. The service adds the Stat.
+                        Ok(OpResult::Create2(path, _)) if matches!(op, Request::Create { op: OpCode::Create2, .. }) => {
+                            results.push(OpResult::Create(path));
+                        }
                         Ok(result) => results.push(result),
                         Err(error) => {
                             *self = before;

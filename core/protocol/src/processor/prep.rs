@@ -303,7 +303,11 @@ impl TxnBuilder<'_> {
         for op in ops {
             let error = if failed { Err(ZkError::RuntimeInconsistency) } else { self.op(op) };
             failed |= error.is_err();
-            let txn = error.unwrap_or_else(|error| TxnBody::Error { code: error.code() });
+            let mut txn = error.unwrap_or_else(|error| TxnBody::Error { code: error.code() });
+            if let TxnBody::Create { v2, .. } = &mut txn {
+                // Apache's server before 3.7.2 and 3.8.2 would drop a create2 here, and all operations after it.
+                *v2 = false;
+            }
             size += txn.encoded_len();
             if size > self.room {
                 self.draft.undo(digest);

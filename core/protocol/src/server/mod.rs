@@ -13,6 +13,7 @@
 
 #[cfg(feature = "checkpoint")]
 mod checkpoint;
+mod create2_in_multi;
 mod liveness;
 mod local;
 mod local_state;

@@ -1,9 +1,10 @@
 //! Answers clients when their transactions are applied or their syncs are complete, and requests snapshots.
 
+use super::create2_in_multi;
 use super::read_store::ReadStore;
 use super::service::{PendingSync, Service, SyncFor, Waiting, close};
 use crate::effect::{CloseReason, Effect, Effects, ToClient};
-use crate::id::{SessionId, Zxid};
+use crate::id::Zxid;
 use crate::protocol_event::ProtocolEvent;
 use crate::time::Now;
 use crate::tree::replay::Volume;
@@ -24,7 +25,7 @@ impl Service {
         now: Now,
         fx: &mut Effects,
     ) {
-        let TxnHeader { session, cxid, zxid, .. } = txn.header;
+        let TxnHeader { session, zxid, .. } = txn.header;
         self.applied = zxid;
         self.trigger.count(Volume { count: 1, bytes });
         if let Some(lead) = &mut self.lead {
@@ -54,7 +55,7 @@ impl Service {
                 self.remember_closed(session, now);
                 // The closeSession of an expired session has number 0, which a client may also use for a write.
                 let asked = self.waiting.get(&session).and_then(VecDeque::front).is_some_and(|w| w.closes);
-                let answered = asked && self.answer(store, session, cxid, zxid, Ok(Response::Empty), fx);
+                let answered = asked && self.answer(store, txn, Ok(Response::Empty), fx);
                 self.waiting.remove(&session);
                 self.granted_timeouts.remove(&session);
                 if let Some(conn) = self.connections.remove(&session) {
@@ -65,26 +66,20 @@ impl Service {
                 }
             }
             _ => {
-                self.answer(store, session, cxid, zxid, outcome, fx);
+                self.answer(store, txn, outcome, fx);
             }
         }
     }
 
     /// Answers the oldest write of a session, if the transaction belongs to it.
-    pub(super) fn answer(
-        &mut self,
-        store: &impl ReadStore,
-        session: SessionId,
-        cxid: i32,
-        zxid: Zxid,
-        outcome: Outcome,
-        fx: &mut Effects,
-    ) -> bool {
+    fn answer(&mut self, store: &impl ReadStore, txn: &Txn, mut outcome: Outcome, fx: &mut Effects) -> bool {
+        let TxnHeader { session, cxid, zxid, .. } = txn.header;
         let Some(queue) = self.waiting.get_mut(&session) else { return false };
         if queue.front().is_none_or(|w| w.xid != cxid || w.sync || w.is_ready()) {
             return false;
         }
-        let Some(Waiting { conn, xid, .. }) = queue.pop_front() else { return false };
+        let Some(Waiting { conn, xid, create2_at, .. }) = queue.pop_front() else { return false };
+        create2_in_multi::add_stats(&create2_at, txn, &mut outcome);
         fx.push(Effect::ToClient { conn, msg: ToClient::Reply { xid, zxid, outcome } });
         self.send_ready_replies(store, session, fx);
         true

@@ -1,5 +1,6 @@
 //! Processes client requests and the events of the consensus part.
 
+use super::create2_in_multi;
 use super::local::WriteRoute;
 use super::proposal_buffer::ProposalBuffer;
 use super::read_store::ReadStore;
@@ -81,7 +82,11 @@ impl Service {
                     WriteRoute::Forward => {}
                 }
 
-                let waiting = Waiting { closes: op == OpCode::CloseSession, ..Waiting::write(conn, xid) };
+                let waiting = Waiting {
+                    closes: op == OpCode::CloseSession,
+                    create2_at: create2_in_multi::positions(op, &body),
+                    ..Waiting::write(conn, xid)
+                };
                 self.waiting.entry(session).or_default().push_back(waiting);
                 let request = Forwarded { session, cxid: xid, op: op.code(), body, auth };
                 self.pass_to_leader(peer, store, now, request, fx);

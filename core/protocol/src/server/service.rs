@@ -25,6 +25,7 @@ use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 use bytes::Bytes;
 use core::time::Duration;
 
@@ -49,12 +50,15 @@ pub(super) struct Waiting {
     /// If it is a read: what to read when it is its turn.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub read: Option<Box<SubmittedRead>>,
+    /// If it is a multi: the positions of its create2 operations.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Vec::is_empty"))]
+    pub create2_at: Vec<usize>,
 }
 
 impl Waiting {
     /// A write that its transaction answers.
     pub fn write(conn: ClientConnId, xid: i32) -> Waiting {
-        Waiting { conn, xid, closes: false, sync: false, ready_reply: None, read: None }
+        Waiting { conn, xid, closes: false, sync: false, ready_reply: None, read: None, create2_at: Vec::new() }
     }
 }
 

@@ -4,6 +4,7 @@
 mod guarantees;
 mod hung_disks;
 mod liveness;
+mod multis;
 mod sessions;
 mod syncs;
 

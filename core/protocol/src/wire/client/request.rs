@@ -335,7 +335,7 @@ pub(super) fn put_multi_header((type_code, done, err): (i32, bool, i32), out: &m
 }
 
 /// The type and position of the next operation in a multi. `None` at the end.
-pub(super) fn multi_member(r: &mut Reader) -> Result<Option<(i32, usize)>, DecodeError> {
+pub(crate) fn multi_member(r: &mut Reader) -> Result<Option<(i32, usize)>, DecodeError> {
     let at = r.position();
     let type_code = r.int("type of a multi operation")?;
     let done = r.boolean("done flag of a multi operation")?;

@@ -1,0 +1,86 @@
+//! A create2 inside a multi is logged as a create, but is answered with its Stat.
+//!
+//! Apache's server before 3.7.2 and 3.8.2 abandons a logged multi at a create2, and goes on with half of it applied. So
+//! the transaction can't say which results need a Stat. The server that has the client remembers that instead.
+
+use crate::wire::client::{OpResult, Outcome, Response, multi_member};
+use crate::wire::jute::{DecodeError, Reader};
+use crate::wire::op::OpCode;
+use crate::wire::record::Stat;
+use crate::wire::txn::{Txn, TxnBody, TxnHeader};
+use alloc::vec::Vec;
+use bytes::Bytes;
+
+/// The positions of the create2 operations in a request, if that is a multi.
+pub(super) fn positions(op: OpCode, body: &Bytes) -> Vec<usize> {
+    if op != OpCode::Multi {
+        return Vec::new();
+    }
+    // The leader refuses a multi that can't be decoded, so it has no results.
+    find_positions(&mut Reader::new(body.clone())).unwrap_or_default()
+}
+
+fn find_positions(reader: &mut Reader) -> Result<Vec<usize>, DecodeError> {
+    let mut found = Vec::new();
+    let mut position = 0;
+    while let Some((code, _)) = multi_member(reader)? {
+        let op = OpCode::from_code(code);
+        if op == Some(OpCode::Create2) {
+            found.push(position);
+        }
+        skip_operation(op, reader)?;
+        position += 1;
+    }
+    Ok(found)
+}
+
+/// Decoding would allocate each path and ACL a second time.
+fn skip_operation(op: Option<OpCode>, reader: &mut Reader) -> Result<(), DecodeError> {
+    let is_create = matches!(op, Some(OpCode::Create | OpCode::Create2 | OpCode::CreateContainer | OpCode::CreateTtl));
+    reader.buffer("path")?;
+    if is_create || op == Some(OpCode::SetData) {
+        reader.buffer("data")?;
+    }
+    if is_create {
+        for _ in 0..reader.int("length of the ACL")? {
+            reader.int("perms")?;
+            reader.buffer("scheme")?;
+            reader.buffer("id")?;
+        }
+    }
+    reader.int("flags or version")?;
+    if op == Some(OpCode::CreateTtl) {
+        reader.long("ttl")?;
+    }
+    Ok(())
+}
+
+/// Adds the Stat to the results at these positions.
+pub(super) fn add_stats(positions: &[usize], txn: &Txn, outcome: &mut Outcome) {
+    let TxnBody::Multi { txns } = &txn.body else { return };
+    let Ok(Response::Multi(results)) = outcome else { return };
+
+    for &position in positions {
+        if let Some(TxnBody::Create { data, ephemeral, .. }) = txns.get(position)
+            && let Some(result) = results.get_mut(position)
+            && let OpResult::Create(path) = result
+        {
+            let stat = stat_of_new(&txn.header, data.as_ref(), *ephemeral);
+            *result = OpResult::Create2(core::mem::take(path), stat);
+        }
+    }
+}
+
+/// The tree can't tell: later operations of the multi may have changed or deleted the znode.
+fn stat_of_new(header: &TxnHeader, data: Option<&Bytes>, is_ephemeral: bool) -> Stat {
+    Stat {
+        czxid: header.zxid,
+        mzxid: header.zxid,
+        pzxid: header.zxid,
+        ctime: header.time_ms,
+        mtime: header.time_ms,
+        ephemeral_owner: if is_ephemeral { header.session.0 } else { 0 },
+        data_length: i32::try_from(data.map_or(0, Bytes::len)).unwrap_or(i32::MAX),
+        ..Stat::default()
+    }
+}
