@@ -21,15 +21,8 @@ const PREFIX: &str = "install.";
 /// Beside a new state, a server needs room for two more snapshots that a purge keeps, one that it writes, and the log.
 const FREE_SNAPSHOTS: u64 = 5;
 
-/// Replaces all data in the two folders.
-pub fn install(
-    snapshot_dir: &Path,
-    log_dir: &Path,
-    zxid: Zxid,
-    body: &[u8],
-    compression: Compression,
-    old: OldData,
-) -> Result<(), FileError> {
+/// Writes a leader's state to a temporary file, unless it was received into one. This can be repeated.
+pub fn write_state(snapshot_dir: &Path, zxid: Zxid, body: &[u8], compression: Compression) -> Result<Begun, FileError> {
     let path = match received::file_of(body) {
         Some((file, _)) => file.to_owned(),
         None => {
@@ -38,8 +31,11 @@ pub fn install(
             path
         }
     };
+    Ok(Begun { zxid, compression, path })
+}
 
-    let state = Begun { zxid, compression, path };
+/// Replaces all data in the two folders by that state.
+pub fn install(snapshot_dir: &Path, log_dir: &Path, state: Begun, old: OldData) -> Result<(), FileError> {
     let is_intact = !is_damaged(snapshot_dir, log_dir);
     match old {
         OldData::Contained if is_intact => {}
@@ -77,7 +73,7 @@ fn settled_note(snapshot_dir: &Path, zxid: Zxid) -> PathBuf {
 
 /// A state that is not yet renamed to a snapshot.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Begun {
+pub struct Begun {
     zxid: Zxid,
     compression: Compression,
     path: PathBuf,

@@ -2,6 +2,7 @@
 //! once, so a copy in the cache would only cost time. Snapshots are written this way too: otherwise the log's next sync
 //! would wait until a hundred megabytes of cached snapshot are on disk.
 
+use super::full_disk::RoomWait;
 use super::write_buffer::WriteBuffer;
 use crate::platform::file::{FileExt as _, HAS_HOLES, SyncExt as _};
 use crate::platform::page_cache;
@@ -26,6 +27,7 @@ pub struct LogFile {
     written: u64,
     /// The end of the pending bytes in `buffer`.
     filled: usize,
+    room: RoomWait,
 }
 
 impl LogFile {
@@ -41,7 +43,13 @@ impl LogFile {
         let file = files::data_options().create_new(true).open(path)?;
         // Not every file system supports it. Then the page cache is used.
         let open_direct = || page_cache::open_direct(path);
-        Ok(LogFile { file, direct: past_cache.then(open_direct).flatten(), buffer, written: 0, filled: 0 })
+        let direct = if past_cache { open_direct() } else { None };
+        Ok(LogFile { file, direct, buffer, written: 0, filled: 0, room: RoomWait::default() })
+    }
+
+    /// Lets writes of appended bytes wait while the disk is full.
+    pub fn wait_for(&mut self, room: RoomWait) {
+        self.room = room;
     }
 
     /// Closes the file and returns its buffer. Pending bytes are dropped.
@@ -94,8 +102,12 @@ impl LogFile {
         Ok(())
     }
 
-    /// Writes the buffer up to `end`. With `O_DIRECT`, zeros follow up to the end of the block.
     fn write_buffer(&mut self, end: usize) -> io::Result<()> {
+        self.room.clone().retry(|| self.try_write_buffer(end))
+    }
+
+    /// Writes the buffer up to `end`. With `O_DIRECT`, zeros follow up to the end of the block.
+    fn try_write_buffer(&mut self, end: usize) -> io::Result<()> {
         let tail = self.tail();
         if let Some(direct) = &self.direct {
             let blocks = &mut self.buffer[..end.next_multiple_of(BLOCK)];
@@ -105,7 +117,14 @@ impl LogFile {
                 Err(error) if is_unsupported(&error) => self.direct = None,
                 Err(error) if tail > 0 => {
                     // The first block has synced records, and its content on disk is now undefined.
-                    if let Err(again) = direct.write_all_at(&blocks[..BLOCK], start).and_then(|()| direct.fdatasync()) {
+                    let repaired = direct.write_all_at(&blocks[..BLOCK], start);
+                    if repaired.is_ok() {
+                        // Nobody may try a failed sync again, so this must not look like a full disk.
+                        direct.fdatasync().map_err(|again| io::Error::other(format!("{error}, then {again}")))?;
+                    }
+                    if let Err(again) = repaired
+                        && !files::is_full(&again)
+                    {
                         warn!("can't repair the block at byte {start} after a failed write: {again}");
                     }
                     return Err(error);
@@ -128,7 +147,7 @@ impl LogFile {
     }
 
     /// Fills a range after the appended bytes with zeros, so that later writes find allocated space. With `O_DIRECT`, only
-    /// whole blocks are filled.
+    /// whole blocks are filled. A full disk ends this early, since the records may still fit.
     ///
     /// # Errors
     /// They can't be written.
@@ -141,7 +160,10 @@ impl LogFile {
         for at in (from..to).step_by(free.len()) {
             let count = usize::try_from(to - at).unwrap_or(usize::MAX).min(free.len());
             free[..count].fill(0);
-            file.write_all_at(&free[..count], at)?;
+            match file.write_all_at(&free[..count], at) {
+                Err(error) if files::is_full(&error) => break,
+                result => result?,
+            }
         }
         Ok(())
     }
@@ -169,7 +191,7 @@ impl LogFile {
     /// # Errors
     /// The file system does not allow this size.
     pub fn enlarge(&self, size: u64) -> io::Result<()> {
-        if self.file.metadata()?.len() < size { self.file.set_len(size) } else { Ok(()) }
+        if self.file.metadata()?.len() < size { self.room.retry(|| self.file.set_len(size)) } else { Ok(()) }
     }
 
     /// Releases the disk space after `end`. The length stays the same if files can have holes.

@@ -15,6 +15,7 @@ pub mod dir;
 pub mod dir_marker;
 pub(crate) mod disk_check;
 pub mod epochs;
+mod full_disk;
 pub(crate) mod hosts_file;
 pub mod inspect;
 mod install;

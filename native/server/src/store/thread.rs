@@ -3,6 +3,7 @@
 
 use super::backlog::{DiskBacklog, txn_bytes, weight};
 use super::batch_limit::BatchLimit;
+use super::full_disk::RoomWait;
 use super::log::LogWriter;
 use super::replaced_files::OldData;
 use super::settings::{Deliver, Settings};
@@ -50,6 +51,7 @@ pub struct Storage {
     /// The number of tasks that the thread has not begun.
     waiting: Arc<AtomicU64>,
     backlog: Arc<DiskBacklog>,
+    room: RoomWait,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -59,12 +61,13 @@ impl Storage {
         let (work, queue) = channel();
         let waiting = Arc::new(AtomicU64::new(0));
         let backlog = settings.backlog.clone();
-        let executor = Executor::new(settings, deliver.clone(), waiting.clone());
+        let room = RoomWait::patient();
+        let executor = Executor::new(settings, deliver.clone(), waiting.clone(), room.clone());
         let thread = std::thread::Builder::new().name("zebu-storage".into()).spawn(move || {
             let _guard = PanicGuard(deliver);
             executor.run(&queue);
         })?;
-        Ok(Storage { work, waiting, backlog, thread: Some(thread) })
+        Ok(Storage { work, waiting, backlog, room, thread: Some(thread) })
     }
 
     fn queue(&self, work: Work) {
@@ -100,8 +103,9 @@ impl Storage {
         result.recv().is_ok()
     }
 
-    /// Finishes the queued tasks and ends the thread.
+    /// Finishes the queued tasks, as far as the disk has room for them, and ends the thread.
     pub fn stop(mut self) {
+        self.room.give_up();
         self.queue(Work::Stop);
         if let Some(thread) = self.thread.take() {
             // A panic there has already been logged.
@@ -130,14 +134,16 @@ struct Executor {
     waiting: Arc<AtomicU64>,
     limit: BatchLimit,
     replacing: Option<(Zxid, OldData)>,
+    room: RoomWait,
 }
 
 impl Executor {
-    fn new(settings: Settings, deliver: Arc<Deliver>, waiting: Arc<AtomicU64>) -> Executor {
+    fn new(settings: Settings, deliver: Arc<Deliver>, waiting: Arc<AtomicU64>, room: RoomWait) -> Executor {
         let Settings { log_dir, pre_alloc, log_limit, force_sync, fsync_warning, .. } = &settings;
-        let log = LogWriter::new(log_dir, *pre_alloc, *log_limit, *force_sync, *fsync_warning);
+        let log =
+            LogWriter::new(log_dir, *pre_alloc, *log_limit, *force_sync, *fsync_warning).waiting_for(room.clone());
         let limit = BatchLimit::new(settings.backlog.sync_time());
-        Executor { log, settings, snapshot: None, deliver, waiting, limit, replacing: None }
+        Executor { log, settings, snapshot: None, deliver, waiting, limit, replacing: None, room }
     }
 
     /// Executes tasks until the thread is stopped, or until the first failure.
@@ -234,7 +240,7 @@ impl Executor {
     fn execute(&mut self, record: Record) -> Result<(), FileError> {
         let changes_data = !matches!(record, Record::Membership(_));
         if changes_data && let Some(markers) = self.settings.markers.take() {
-            markers.write()?;
+            self.room.retry(|| markers.clone().write())?;
         }
 
         match record {
@@ -257,7 +263,8 @@ impl Executor {
                 self.log.roll()?;
                 let old = self.take_old_data(zxid);
                 let Settings { snapshot_dir, log_dir, compression, .. } = &self.settings;
-                install::install(snapshot_dir, log_dir, zxid, &body, *compression, old)?;
+                let state = self.room.retry(|| install::write_state(snapshot_dir, zxid, &body, *compression))?;
+                install::install(snapshot_dir, log_dir, state, old)?;
                 self.settings.check.list_logs()
             }
         }
@@ -271,10 +278,11 @@ impl Executor {
         let Some(store) = &mut self.settings.membership else { return Ok(()) };
 
         // No further record is durable yet, but without a report a slow disk would be taken for a hung one.
-        store.write(members, &|| {
+        let report_progress = || {
             (self.deliver)(Input::Synced { upto: Lsn(0) });
             self.settings.backlog.remove(0, Instant::now());
-        })?;
+        };
+        self.room.retry(|| store.write(members, &report_progress))?;
         self.settings.check.on_members_stored();
         Ok(())
     }
@@ -291,7 +299,7 @@ impl Executor {
     /// Writes an epoch file. The log before it is synced first.
     fn write_epoch(&mut self, name: &'static str, epoch: Epoch) -> Result<(), FileError> {
         let _ = self.log.sync()?;
-        epochs::write(&self.settings.snapshot_dir, name, epoch)?;
+        self.room.retry(|| epochs::write(&self.settings.snapshot_dir, name, epoch))?;
         self.settings.check.list_member_files();
         log_index::follow_epochs(&self.settings.snapshot_dir, &self.settings.log_dir);
         Ok(())

@@ -48,13 +48,18 @@ impl FileError {
 
     /// Whether the disk (or the user's share of it) is full.
     pub fn is_full(&self) -> bool {
-        matches!(self.error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
+        is_full(&self.error)
     }
 
     /// The cause, if it is of this type and doesn't come from the system.
     pub fn cause<E: std::error::Error + 'static>(&self) -> Option<&E> {
         self.error.get_ref()?.downcast_ref()
     }
+}
+
+/// Whether an error says that the disk, or this user's share of it, is full.
+pub(crate) fn is_full(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }
 
 /// How much is read from a disk at once. Writes to the log may have to wait until such a read is done.

@@ -74,6 +74,9 @@ const EARLY_WRITE_BYTES: usize = 96 << 10;
 /// The buffer size for received packets.
 const READ_BYTES: usize = 128 << 10;
 
+/// How long a learner waits after a snapshot that didn't fit. Each attempt costs its leader a whole snapshot.
+const PAUSE_IF_FULL: Duration = Duration::from_secs(5);
+
 /// From this size on, a snapshot is written to a file while it arrives.
 const LARGE_SNAPSHOT: usize = 2 << 20;
 
@@ -546,8 +549,24 @@ impl<Q: Send + 'static> Shared<Q> {
     /// The body of a SNAP for the core: `rest` itself, or the reference to a file.
     async fn end_snapshot(&self, receiving: Option<Receiving>, rest: Bytes) -> Result<Bytes, String> {
         let Some(receiving) = receiving else { return Ok(rest) };
-        let body = receiving.finish(rest).await.map_err(|failure| format!("{failure} ({})", failure.advice()));
-        body.inspect_err(|what| self.mailbox.push(Input::StorageFailed { what: what.clone() }))
+        match receiving.finish(rest).await {
+            Ok(body) => Ok(body),
+            Err(failure) if failure.is_full() => {
+                // The old files are unchanged, and the new one is removed.
+                warn!(
+                    "the leader's snapshot doesn't fit: {failure}. Enlarge the disk or free some space; trying again \
+                     in {} s",
+                    PAUSE_IF_FULL.as_secs()
+                );
+                tokio::time::sleep(PAUSE_IF_FULL).await;
+                Err("the leader's snapshot doesn't fit on the disk".into())
+            }
+            Err(failure) => {
+                let what = format!("{failure} ({})", failure.advice());
+                self.mailbox.push(Input::StorageFailed { what: what.clone() });
+                Err(what)
+            }
+        }
     }
 
     async fn receive(&self, conn: ConnId, mut read: Reader, mut buf: BytesMut, other: Sender) -> Result<(), String> {

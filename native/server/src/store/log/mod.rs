@@ -3,6 +3,7 @@
 #[cfg(test)]
 mod tests;
 
+use super::full_disk::RoomWait;
 use super::log_file::{self, LogFile};
 use super::replaced_files::OldData;
 use super::write_buffer::{HUGE_PAGE, WriteBuffer};
@@ -51,6 +52,7 @@ pub struct LogWriter {
     file: Option<OpenLog>,
     /// The buffer of the last file, for the next one. The system may take long to find a free huge page.
     spare: Option<WriteBuffer>,
+    room: RoomWait,
 }
 
 /// The file that records are being appended to.
@@ -88,7 +90,21 @@ impl OpenLog {
 impl LogWriter {
     /// Creates a writer. It creates a file with the first record.
     pub fn new(dir: &Path, step: u64, limit: u64, force_sync: bool, warn_above: Duration) -> LogWriter {
-        LogWriter { dir: dir.to_path_buf(), step, limit, force_sync, warn_above, file: None, spare: None }
+        let room = RoomWait::default();
+        LogWriter { dir: dir.to_path_buf(), step, limit, force_sync, warn_above, file: None, spare: None, room }
+    }
+
+    /// Lets its writes wait while the disk is full.
+    pub(super) fn waiting_for(self, room: RoomWait) -> LogWriter {
+        LogWriter { room, ..self }
+    }
+
+    fn create_file(&mut self, path: &Path) -> Result<LogFile, FileError> {
+        let buffer = self.spare.take().map_or_else(|| WriteBuffer::new(HUGE_PAGE), Ok);
+        let buffer = buffer.map_err(FileError::new("can't allocate a buffer for", path))?;
+        // Never overwrites an existing file.
+        // Without preallocation a file is exactly as long as its records; writing whole blocks would make it longer.
+        LogFile::create(path, self.force_sync && self.step > 0, buffer).map_err(FileError::new("can't create", path))
     }
 
     /// Appends a record. It is durable after [`LogWriter::sync`].
@@ -112,12 +128,8 @@ impl LogWriter {
     /// to recognise the seal.
     fn begin(&mut self, zxid: Zxid) -> Result<(), FileError> {
         let path = self.dir.join(names::log(zxid));
-        let buffer = self.spare.take().map_or_else(|| WriteBuffer::new(HUGE_PAGE), Ok);
-        let buffer = buffer.map_err(FileError::new("can't allocate a buffer for", &path))?;
-        // Never overwrites an existing file.
-        // Without preallocation a file is exactly as long as its records; writing whole blocks would make it longer.
-        let file = LogFile::create(&path, self.force_sync && self.step > 0, buffer);
-        let mut file = file.map_err(FileError::new("can't create", &path))?;
+        let mut file = self.room.clone().retry(|| self.create_file(&path))?;
+        file.wait_for(self.room.clone());
         // Without syncs nothing is known to be durable, so there is no seal.
         let random = if self.force_sync {
             let random = entropy::secret().map_err(|error| io::Error::other(error.to_string()));

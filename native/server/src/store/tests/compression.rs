@@ -102,7 +102,8 @@ fn a_leaders_state_is_installed_with_any_compression_also_after_a_crash() {
     for kind in KINDS {
         let (disk, _) = mixed();
         disk.run([Record::AcceptedEpoch(Epoch(2))]);
-        install::install(&disk.dir(), &disk.dir(), zxid, &body, kind, crate::store::replaced_files::OldData::Unknown)
+        let state = install::write_state(&disk.dir(), zxid, &body, kind).expect("written");
+        install::install(&disk.dir(), &disk.dir(), state, crate::store::replaced_files::OldData::Unknown)
             .expect("installed");
         let path = disk.dir().join(format!("snapshot.200000004{}", kind.suffix()));
         let state = fs::read(&path).expect("it has its name");

@@ -92,7 +92,8 @@ fn a_crash_while_old_files_are_removed_keeps_no_copy_of_them() {
     // It can't be removed, which ends the replacement as a crash would.
     let obstacle = dir.join("log.1");
     fs::create_dir(&obstacle).expect("created");
-    assert!(install::install(&dir, &dir, zxid, &body, Compression::None, OldData::Contained).is_err());
+    let state = install::write_state(&dir, zxid, &body, Compression::None);
+    assert!(state.and_then(|state| install::install(&dir, &dir, state, OldData::Contained)).is_err());
     assert!(dir.join("install.200000001").exists() && disk.log(z(1)).exists());
 
     fs::remove_dir(obstacle).expect("removed");
