@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use zebu_protocol::config::Ensemble;
 use zebu_protocol::id::ServerId;
+pub use zebu_protocol::space::Resource;
 
 /// The four-letter word that asks for it.
 pub const WORD: &str = "hlth";
@@ -49,14 +50,6 @@ pub struct Checkup {
     /// It has `leaderServes=no`.
     #[serde(default)]
     pub refuses_clients_as_leader: bool,
-}
-
-/// What a server can run out of.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Resource {
-    Disk,
-    Memory,
 }
 
 /// The state of a server's disks.

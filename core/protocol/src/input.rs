@@ -166,7 +166,8 @@ pub enum Submission {
 
 impl Submission {
     /// Takes the place of a write that the driver refuses. It is answered in its turn with
-    /// [`ZkError::BadArguments`](crate::error::ZkError::BadArguments), and nothing is logged.
+    /// [`ZkError::BadArguments`](crate::error::ZkError::BadArguments), and nothing is logged. A driver that calls
+    /// [`Server::set_room`](crate::server::Server::set_room) doesn't need it.
     pub fn refused(session: SessionId, xid: i32) -> Submission {
         // This enum can't grow. No connection submits a ping.
         Submission::Write { session, xid, op: OpCode::Ping, body: Bytes::new(), auth: Vec::new() }

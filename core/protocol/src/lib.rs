@@ -7,6 +7,7 @@
 //! * [`zab`] elects a leader and orders transactions. It knows nothing about znodes.
 //! * [`processor`] turns requests into transactions, and [`tree`] applies them.
 //! * [`client_conn`] is the server's side of one client connection.
+//! * [`space`] decides what happens when disk or memory gets short.
 //! * [`wire`] and [`disk`] are ZooKeeper's formats.
 #![no_std]
 
@@ -34,6 +35,7 @@ pub mod protocol_event;
 #[doc(hidden)]
 pub mod rng;
 pub mod server;
+pub mod space;
 #[doc(hidden)]
 pub mod state_hash;
 pub mod status;

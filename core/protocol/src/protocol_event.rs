@@ -90,7 +90,8 @@ pub enum StandDown {
     /// A reconfiguration changed this server's role or its leader.
     Reconfigured,
     // Digests of event logs depend on the order of these variants, so add new ones at the end.
-    /// This server's disk has written nothing for `syncLimit`, although transactions wait for it.
+    /// This server can store nothing more: its disk has written nothing for `syncLimit`, although transactions wait for
+    /// it, or it has [stepped aside](crate::zab::Peer::stepped_aside) for a lack of disk or memory.
     DiskHangs,
     /// The elected server says that it doesn't lead.
     NotLeading,
@@ -291,7 +292,7 @@ impl StandDown {
         match self {
             StandDown::NoQuorumInTime => "no quorum in time",
             StandDown::LostQuorum => "too few followers respond",
-            StandDown::DiskHangs => "the disk hangs",
+            StandDown::DiskHangs => "the disk hangs, or there is no room for more data",
             StandDown::LeaderSilent => "the leader does not respond",
             StandDown::LeaderGone => "the leader closed the connection",
             StandDown::LeaderUnreachable => "can't connect to the leader",

@@ -13,6 +13,7 @@ use zebu_protocol::effect::Effect;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::input::Input;
 use zebu_protocol::server::{Server, Unshared};
+use zebu_protocol::space::Room;
 use zebu_protocol::time::{Instant, Now};
 
 /// The start of every file.
@@ -74,6 +75,8 @@ pub enum Entry<'a> {
     Digest(Digest),
     /// The server continued, but the recording could not keep up.
     Overflow,
+    /// What the server was told about its disk and memory, before the next input.
+    Room(Room),
 }
 
 /// Writes the head and the checkpoint.

@@ -19,6 +19,7 @@ mod local;
 mod local_state;
 mod proposal_buffer;
 pub mod read_store;
+mod refusals;
 mod renamed;
 mod replies;
 mod requests;
@@ -37,6 +38,7 @@ use crate::effect::{Effect, Effects};
 use crate::id::{Epoch, Zxid};
 use crate::input::Input;
 use crate::lineage::Lineage;
+use crate::space::Room;
 use crate::status::{Deadline, Status};
 use crate::time::{Instant, Now};
 use crate::tree::replay::Volume;
@@ -49,6 +51,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 pub use read_store::{ReadStore, Unshared};
+pub use refusals::RefusedWrites;
 #[doc(hidden)]
 pub use renamed::*;
 use service::Service;
@@ -197,6 +200,12 @@ impl<R: ReadStore> Server<R> {
         self.peer.offer_snapshot_streams();
     }
 
+    /// Tells the server what its disk and memory allow. It acts on that at the next [`Input::Tick`]. A server that is
+    /// never told assumes that it has room.
+    pub fn set_room(&mut self, room: Room) {
+        self.peer.set_room(room);
+    }
+
     /// Processes one input. What is to be done is added to `fx`.
     pub fn step(&mut self, now: Now, input: Input, fx: &mut Effects) {
         if self.halted {
@@ -238,6 +247,7 @@ impl<R: ReadStore> Server<R> {
                 break;
             }
         }
+        self.service.renew_reserve(&self.peer);
         self.service.update_read_only(&self.peer, &mut self.store, now, fx);
         self.service.answer_syncs(&self.store, &self.peer, fx);
         self.service.maybe_compact(&self.peer, fx);
@@ -304,6 +314,11 @@ impl<R: ReadStore> Server<R> {
     pub fn take_quota_refusals(&mut self, mut each: impl FnMut(&str, u64)) {
         let Some(lead) = &mut self.service.lead else { return };
         core::mem::take(&mut lead.quota_refusals).iter().for_each(|(path, count)| each(path, *count));
+    }
+
+    /// Takes the count of writes that were refused for a lack of room since the last call. This is for metrics and logs.
+    pub fn take_refused_writes(&mut self) -> RefusedWrites {
+        self.service.take_refused_writes()
     }
 
     /// While leading: takes the latest znode and counter for which a write was refused because no value is left.

@@ -13,6 +13,7 @@ use crate::input::Submission;
 use crate::processor::{ContainerScan, Owner, Prep, PrepRequest, SessionTracker, eager_acl, negotiate, password};
 use crate::protocol_event::ProtocolEvent;
 use crate::server::state_machine::ServiceStateMachine;
+use crate::space::admission::{Source, Verdict};
 use crate::time::Now;
 use crate::wire::client::{ConnectRequest, ConnectResponse, Request};
 use crate::wire::notification::ServerState;
@@ -25,6 +26,9 @@ use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use bytes::{BufMut, Bytes, BytesMut};
+
+/// Why a connection is closed. `CloseReason` can't grow.
+const NO_RESERVE: &str = "the ensemble is short of disk or memory, and the reserve for small writes is used up";
 
 impl Service {
     pub(super) fn on_submission<R: ReadStore>(
@@ -72,6 +76,20 @@ impl Service {
                     let outcome = Err(refusal);
                     fx.push(Effect::ToClient { conn, msg: ToClient::Reply { xid, zxid: self.applied, outcome } });
                     return;
+                }
+
+                match self.admit(peer, store, op, &body, Source::OwnClient) {
+                    Verdict::Admit => {}
+                    Verdict::DoesNotFit => {
+                        self.wait(store, session, Waiting::with_reply(conn, xid, Err(ZkError::BadArguments)), fx);
+                        return;
+                    }
+                    Verdict::TryLater => {
+                        // Its later requests must not overtake this one.
+                        self.forget_conn(conn);
+                        close(fx, conn, CloseReason::BadRequest(NO_RESERVE.into()));
+                        return;
+                    }
                 }
 
                 match self.route_write(store, conn, session, (xid, op, &body), fx) {
@@ -262,8 +280,13 @@ impl Service {
     ) {
         let (session, cxid) = (request.session, request.cxid);
         let local = self.may_be_local(session, from);
-        let Some(lead) = &mut self.lead else { return };
         let op = OpCode::from_code(request.op);
+        let verdict = match (op, from) {
+            (Some(op), Owner::Conn(_)) => self.admit(peer, store, op, &request.body, Source::Learner),
+            // The writes of this server's clients were admitted when they came.
+            (None, _) | (_, Owner::Local) => Verdict::Admit,
+        };
+        let Some(lead) = &mut self.lead else { return };
         let owned = match lead.tracker.check_owner(session, from) {
             Err(ZkError::SessionExpired) if local => Ok(()),
             // For a session that is over, a multi reports the error for each operation, as it does for other errors.
@@ -284,6 +307,9 @@ impl Service {
                 None => PrepRequest::Refused(ZkError::MarshallingError),
             },
             (_, Err(refusal)) => PrepRequest::Refused(refusal),
+            (_, Ok(())) if verdict == Verdict::DoesNotFit => PrepRequest::Refused(ZkError::BadArguments),
+            // The connection is another server's. Clients treat this error as if it had ended.
+            (_, Ok(())) if verdict == Verdict::TryLater => PrepRequest::Refused(ZkError::ConnectionLoss),
             (Some(OpCode::CloseSession), Ok(())) if local => PrepRequest::Refused(ZkError::SessionExpired),
             (Some(OpCode::CloseSession), Ok(())) => {
                 lead.tracker.set_closing(session);
@@ -325,6 +351,9 @@ impl Service {
 
     pub(super) fn on_tick<R: ReadStore>(&mut self, peer: &mut Peer, store: &mut R, now: Now, fx: &mut Effects) {
         self.expire_local(now, fx);
+        if peer.take_wish_for_transaction() && self.serving.is_some() {
+            self.pass_to_leader(peer, store, now, Forwarded::refused(SessionId(0), 0), fx);
+        }
         let Some(lead) = &mut self.lead else { return };
         if let Some(path) = store.read(|state| lead.containers.next_due(&state.tree, &lead.prep, now)) {
             fx.report(|| ProtocolEvent::ContainerRemoved { path: (*path).into() });

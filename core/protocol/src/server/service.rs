@@ -6,6 +6,7 @@
 
 use super::local_state::LocalState;
 use super::proposal_buffer::ProposalBuffer;
+use super::refusals::Refusals;
 use super::trigger::SnapshotTrigger;
 use crate::collections::BTreeMap;
 use crate::config::{AccessRules, Config, Ensemble, ServiceRules};
@@ -161,6 +162,8 @@ pub struct Service {
     pub(super) waiting: BTreeMap<SessionId, VecDeque<Waiting>>,
     /// Syncs forwarded to the leader, in order.
     pub(super) forwarded_syncs: VecDeque<OwnSync>,
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) refusals: Refusals,
     pub(super) applied: Zxid,
     pub(super) trigger: SnapshotTrigger,
     pub(super) compacting: bool,
@@ -191,6 +194,7 @@ impl Service {
             revalidating: BTreeMap::new(),
             waiting: BTreeMap::new(),
             forwarded_syncs: VecDeque::new(),
+            refusals: Refusals::default(),
             applied: Zxid::ZERO,
             trigger,
             compacting: false,

@@ -34,6 +34,11 @@ impl Tree {
         paths.filter_map(|path| Some((path, self.get(path)?)))
     }
 
+    /// The number of those znodes.
+    pub(crate) fn count_containers_ttl(&self) -> usize {
+        self.containers_ttl.len()
+    }
+
     #[deprecated(note = "renamed to `containers_ttl`")]
     pub fn unattended(&self, after: Option<&str>) -> impl Iterator<Item = (&Arc<str>, &Node)> {
         self.containers_ttl(after)

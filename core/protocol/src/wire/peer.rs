@@ -51,6 +51,10 @@ impl Forwarded {
     }
 }
 
+/// The type of Zebu's own packet for a [`Shortage`](crate::space::Shortage): "ZBS" and 1. [`PeerMsg`] can't grow, so it
+/// is a [`PeerMsg::Unknown`]. Only Zebu servers get it.
+pub const SHORTAGE: i32 = 0x5a42_5301;
+
 /// A packet on the quorum port. Fields named `zxid` are the packet's own zxid.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PeerMsg {
@@ -126,6 +130,7 @@ impl PeerMsg {
             PeerMsg::Sync => "SYNC",
             PeerMsg::CommitAndActivate { .. } => "COMMITANDACTIVATE",
             PeerMsg::InformAndActivate { .. } => "INFORMANDACTIVATE",
+            PeerMsg::Unknown { kind: SHORTAGE, .. } => "SHORTAGE",
             PeerMsg::Unknown { .. } => "UNKNOWN",
         }
     }

@@ -2,6 +2,7 @@
 //! the rules that use them.
 
 use crate::config::Ensemble;
+use crate::space::DataSize;
 use alloc::format;
 use alloc::string::String;
 
@@ -23,6 +24,9 @@ pub(super) struct Contact {
     /// It has lost data, and counts for no quorum.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) is_lost: bool,
+    /// How much data it has, if its driver measures. A server without room for that much doesn't follow it.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
+    pub(super) data: Option<DataSize>,
 }
 
 impl Contact {
@@ -32,7 +36,8 @@ impl Contact {
         let quorum = self.has_quorum.map_or("", |has| if has { " quorum=1" } else { " quorum=0" });
         let busy = if self.is_busy { " busy=1" } else { "" };
         let lost = if self.is_lost { " lost=1" } else { "" };
-        format!("{CONTACT}hears={hears} backs={backs}{quorum}{busy}{lost}\n{config}")
+        let data = self.data.map(|data| format!(" bytes={} znodes={}", data.bytes, data.znodes)).unwrap_or_default();
+        format!("{CONTACT}hears={hears} backs={backs}{quorum}{busy}{lost}{data}\n{config}")
     }
 
     /// Splits a text into the contact, if it has one, and the configuration.
@@ -49,6 +54,9 @@ impl Contact {
                 "quorum" => contact.has_quorum = Some(value == "1"),
                 "busy" => contact.is_busy = value == "1",
                 "lost" => contact.is_lost = value == "1",
+                // A size that can't be read counts as 0, which keeps nobody out.
+                "bytes" => contact.data.get_or_insert_default().bytes = value.parse().unwrap_or(0),
+                "znodes" => contact.data.get_or_insert_default().znodes = value.parse().unwrap_or(0),
                 // Later versions may say more.
                 _ => {}
             }

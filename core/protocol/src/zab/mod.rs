@@ -34,6 +34,7 @@ mod renamed;
 #[doc(hidden)]
 pub mod resume;
 mod role_change;
+mod short_servers;
 mod split_election;
 mod state;
 pub mod sync;
@@ -72,6 +73,7 @@ use learner::Learner;
 use patience::Patience;
 #[doc(hidden)]
 pub use renamed::*;
+use short_servers::Shortages;
 pub use state::{PeerEvent, PeerState, RoleOutcome, StateMachine, StepContext};
 use unreachable::Unreachable;
 
@@ -110,6 +112,8 @@ pub struct Peer {
     final_vote: Vote,
     /// Connections to the quorum port that came before this server led, each with its first packet if that has come.
     waiting: BTreeMap<ConnId, Option<PeerMsg>>,
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    shortages: Shortages,
     events: Vec<PeerEvent>,
     halted: bool,
 }
@@ -180,6 +184,7 @@ impl Peer {
             failed_elections: 0,
             final_vote,
             waiting: BTreeMap::new(),
+            shortages: Shortages::default(),
             events: Vec::new(),
             halted: false,
         }
@@ -227,7 +232,10 @@ impl Peer {
             // Most inputs are packets and syncs, which only matter for the contacts if they change the phase.
             let is_news = matches!(input, Input::Tick | Input::Notification { .. } | Input::Refused { .. });
             let before = peer.phase();
-            peer.dispatch(input, cx);
+            if !peer.intercept_for_room(&input, cx) {
+                peer.dispatch(input, cx);
+            }
+            peer.review_shortages(cx);
 
             if (is_news && before != PhaseName::Broadcast) || peer.phase() != before {
                 peer.send_news(cx);

@@ -38,6 +38,7 @@ impl Peer {
         self.doubts = Doubts::default();
         self.patience = None;
         self.state.slow_discoveries = 0;
+        self.shortages.aside = None;
 
         self.complete_lineage(cx);
         // Old transactions may have put members into the state that an operator has changed since.
@@ -123,6 +124,9 @@ impl Peer {
         if self.state.refused_leader.is_some() {
             // The election will probably find the same leader again.
             return Some(cx.now.mono + config.tick);
+        }
+        if let Some(until) = self.head_start_for_others(cx.now.mono) {
+            return Some(until);
         }
         let most = match self.state.joins_as() {
             MemberKind::Observer => config.observer_wait,

@@ -1,7 +1,6 @@
 //! The owner thread runs the core's server. It takes a batch of inputs, steps the server with each, and then executes all
 //! resulting effects. No other thread uses the server.
 
-mod admission;
 mod busy_poll;
 mod counter_warnings;
 pub mod cut_links;
@@ -12,6 +11,7 @@ mod leaderless;
 mod maintenance;
 mod outputs;
 mod peer_addresses;
+mod room;
 mod snapshot_schedule;
 mod write_limit;
 
@@ -27,7 +27,6 @@ use crate::store::thread::Records;
 use crate::stream::Readers;
 use crate::support::mailbox::{OwnerMessage, Timer};
 use crate::support::memory_limit::usable_memory;
-use admission::Admission;
 use busy_poll::BusyPoll;
 use counter_warnings::CounterWarnings;
 use cut_links::CutLinks;
@@ -36,6 +35,7 @@ use foreign_data::ForeignDataLog;
 use latency::LatencyTracker;
 use leaderless::Leaderless;
 use maintenance::Maintenance;
+use room::RoomLink;
 use snapshot_schedule::SnapshotSchedule;
 use std::time::{Duration, Instant};
 use tokio::runtime::Runtime;
@@ -43,6 +43,7 @@ use write_limit::WriteLimit;
 use zebu_protocol::effect::{Effects, HaltReason};
 use zebu_protocol::input::{Input, Submission};
 use zebu_protocol::server::{ReadStore as _, Server};
+use zebu_protocol::space::Room;
 use zebu_protocol::time::{self, Now};
 use zebu_protocol::tree::preload::{PRELOAD_COUNT, prefetch, prefetch_head};
 use zebu_protocol::wire::notification::ServerState;
@@ -103,7 +104,7 @@ pub fn run(
         busy_poll: BusyPoll::new(context.cfg.busy_poll),
         snapshots: SnapshotSchedule::default(),
         write_limit: WriteLimit::new(usable_memory()),
-        admission: Admission::default(),
+        room: RoomLink::default(),
         defragmenter: Defragmenter::new(Instant::now()),
         halted: None,
         stop_by: None,
@@ -138,7 +139,7 @@ struct Owner<'a> {
     busy_poll: BusyPoll,
     snapshots: SnapshotSchedule,
     write_limit: WriteLimit,
-    admission: Admission,
+    room: RoomLink,
     defragmenter: Defragmenter,
     halted: Option<HaltReason>,
     /// The latest time to stop, once a shutdown was requested.
@@ -191,9 +192,12 @@ impl Owner<'_> {
         if self.stop_by.is_some() {
             self.messages.retain(|message| !is_client_request(message));
         }
-        self.admission.apply(&mut self.messages, &self.server, outputs);
+        let room = self.room.begin_batch(&self.messages, &self.server, outputs);
 
         let now = context.clock.now();
+        if let Some(room) = room {
+            self.set_room(room, now);
+        }
         measure_inputs(&self.messages, waiting, &mut self.latency, &context.metrics);
         let mut requests = self.step_messages(now);
         let Owner { server, fx, readers, recorder, .. } = self;
@@ -201,7 +205,8 @@ impl Owner<'_> {
             step(server, now, Input::Tick, fx, recorder, readers);
         }
 
-        if self.admission.has_left_leader() {
+        if server.peer().stepped_aside().is_some() {
+            // The log already says why.
             self.leaderless = Leaderless::default();
         }
         self.leaderless.check(server.peer(), self.outputs.election.as_ref(), now.mono);
@@ -220,8 +225,8 @@ impl Owner<'_> {
         let history = &self.server.peer().state().history;
         self.busy_poll.end_batch(self.server.peer().server_state(), history.after(history.committed()));
         self.readers.flush(&self.server, now.mono);
-        self.admission.end_batch(&self.server, outputs);
-        self.defragmenter.end_batch(self.admission.findings(), &context.tree);
+        self.room.end_batch(&mut self.server, outputs);
+        self.defragmenter.end_batch(self.room.findings(), &context.tree);
 
         while let Some(request) = requests.pop().filter(|_| self.halted.is_none()) {
             match request {
@@ -230,10 +235,25 @@ impl Owner<'_> {
             }
         }
         if self.halted.is_none()
-            && let Some(job) = self.snapshots.next_job(context, self.admission.findings())
+            && let Some(job) = self.snapshots.next_job(context, self.room.findings())
         {
             outputs.storage.snapshot(job);
         }
+    }
+
+    /// Lets the core act on a new measurement, before it sees the writes of the batch.
+    fn set_room(&mut self, mut room: Room, now: Now) {
+        let Owner { server, fx, readers, recorder, snapshots, .. } = self;
+        room.wants_transaction = snapshots.take_wish_for_transaction();
+        if server.peer().room() == Some(&room) {
+            return;
+        }
+
+        if let Some(recorder) = recorder {
+            recorder.room(room);
+        }
+        server.set_room(room);
+        step(server, now, Input::Tick, fx, recorder, readers);
     }
 
     /// Passes the inputs of a batch to the core. Returns the requests that have to wait for its effects.

@@ -4,7 +4,7 @@
 //! the log is kept until a snapshot succeeds.
 
 use crate::context::ServerContext;
-use crate::space::{Findings, SnapshotAdvice};
+use crate::space::Findings;
 use crate::store::live_snapshot::LiveSnapshot;
 use crate::store::request::{SnapshotFailure, SnapshotReply};
 use crate::store::snapshot_thread::{SnapshotJob, Written};
@@ -13,9 +13,8 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, TryRecvError, channel};
 use std::time::{Duration, Instant};
 use tracing::{error, info, warn};
-use zebu_protocol::id::ClientConnId;
-use zebu_protocol::input::{Input, Submission};
 use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::space::SnapshotAdvice;
 use zebu_protocol::tree::SnapshotStreamError;
 
 /// The pause after the first failure. It doubles with each further one.
@@ -24,9 +23,6 @@ const MAX_PAUSE: Duration = Duration::from_secs(600);
 
 /// The same on a full disk. Writes may be refused until a snapshot succeeds, and the findings say when one fits.
 const PAUSES_IF_FULL: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(30));
-
-/// No client has this connection.
-const NO_CONNECTION: ClientConnId = ClientConnId(0);
 
 /// The owner thread's view of snapshots.
 #[derive(Debug, Default)]
@@ -39,8 +35,8 @@ pub struct SnapshotSchedule {
     failed: Option<(Instant, Duration)>,
     /// When it was last logged that a snapshot waits for room.
     postponed: Option<Instant>,
-    /// The findings for which a transaction was last asked for.
-    filled_for: u64,
+    /// An early snapshot waits for a new transaction.
+    wants_transaction: bool,
 }
 
 #[derive(Debug)]
@@ -58,6 +54,11 @@ impl SnapshotSchedule {
     /// An operator asks for one.
     pub fn request(&mut self, reply: SnapshotReply) {
         self.requests.push(reply);
+    }
+
+    /// Whether the core should make a transaction that changes nothing.
+    pub fn take_wish_for_transaction(&mut self) -> bool {
+        std::mem::take(&mut self.wants_transaction)
     }
 
     /// Returns the next job for the storage thread, if it is time for one. All effects must have been carried out.
@@ -103,9 +104,7 @@ impl SnapshotSchedule {
         }
 
         let is_new = context.tree.read(|state| state.tree.applied()) > last;
-        if !is_new && std::mem::replace(&mut self.filled_for, findings.number) != findings.number {
-            context.owner.push(Input::Submit { conn: NO_CONNECTION, request: Submission::filler() });
-        }
+        self.wants_transaction = !is_new;
         is_new
     }
 

@@ -4,6 +4,7 @@ use crate::config_file::ZooCfg;
 use zebu_protocol::effect::Effect;
 use zebu_protocol::input::Input;
 use zebu_protocol::server::Server;
+use zebu_protocol::space::Room;
 use zebu_protocol::time::Now;
 
 /// A recorder that can't exist.
@@ -17,6 +18,11 @@ impl Recorder {
 
     /// Can't be called.
     pub fn input(&mut self, _: Now, _: &Input) {
+        match *self {}
+    }
+
+    /// Can't be called.
+    pub fn room(&mut self, _: Room) {
         match *self {}
     }
 

@@ -272,7 +272,12 @@ impl Player<'_> {
                     }
                     self.has_arrived = self.is_reached();
                 }
-                Entry::Digest(_) if repeated > 0 => {}
+                Entry::Digest(_) | Entry::Room(_) if repeated > 0 => {}
+                Entry::Room(room) => {
+                    if let Some(state) = &mut self.state {
+                        state.server.set_room(room);
+                    }
+                }
                 Entry::Digest(recorded) => self.compare(recorded),
                 Entry::Overflow => self.warn(format_args!("gap after {}: the recording could not keep up", time(now))),
             }
@@ -329,7 +334,7 @@ impl Player<'_> {
             match entry {
                 Entry::Time(time) => now = time,
                 Entry::Input(input) => (self.observe)(self.report.inputs, now, Event::Skipped(&input)),
-                Entry::Digest(_) | Entry::Overflow => {}
+                Entry::Digest(_) | Entry::Overflow | Entry::Room(_) => {}
             }
         }
         Ok(())

@@ -13,6 +13,7 @@ use tracing::{info, warn};
 use zebu_protocol::effect::Effect;
 use zebu_protocol::input::Input;
 use zebu_protocol::server::{ReadStore, Server};
+use zebu_protocol::space::Room;
 use zebu_protocol::time::Now;
 use zebu_recording::digest::Digest;
 use zebu_recording::format::{Entry, Origin, Position, Process};
@@ -66,6 +67,11 @@ impl Recorder {
         }
         self.position.inputs += 1;
         self.add(&Entry::Input(Cow::Borrowed(input)));
+    }
+
+    /// Records what the server is told about its disk and memory. An input must follow in the same batch.
+    pub fn room(&mut self, room: Room) {
+        self.add(&Entry::Room(room));
     }
 
     /// Passes the inputs since the last call to the writer. `effects` are all effects of these inputs.

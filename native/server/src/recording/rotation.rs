@@ -85,6 +85,7 @@ fn final_state(file: impl Read) -> Result<(Head, Server<Unshared>), RecordError>
                     return Err(RecordError::Diverged);
                 }
             }
+            Entry::Room(room) => server.set_room(room),
             Entry::Overflow => return Err(RecordError::Overflow),
         }
     }

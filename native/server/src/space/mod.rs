@@ -1,32 +1,28 @@
-//! Keeps a server running when its disk or its memory gets short.
+//! Measures a server's disks and memory, for the decisions in [`zebu_protocol::space`].
 //!
-//! A thread ([`Monitor`]) measures both, purges, and publishes [`Findings`]. The owner thread acts on them: it makes
-//! snapshots earlier or later, and refuses the writes that a [`Restriction`] forbids.
+//! A thread ([`Monitor`]) measures both, purges, and publishes [`Findings`]. The owner thread passes them to the core, and
+//! makes snapshots earlier or later.
 //!
 //! Clients can fill a small disk between two measurements at fixed times. So the findings include how many bytes of writes
 //! they hold for. When the owner thread has taken that many, it waits for new ones.
 
-mod cleanup;
-mod disk;
 mod memory;
 mod monitor;
 mod purges;
-mod shortage;
 mod snapshot_sizes;
 mod volumes;
 mod warnings;
 
-pub use disk::SnapshotAdvice;
 pub use monitor::{Monitor, Watched, purge_if_short};
-pub use shortage::{Capacity, Restriction, Shortage};
 pub use volumes::{log_file_limit, log_reserve};
 
 use crate::metrics::report::Report;
 use parking_lot::{Condvar, Mutex};
 use std::num::NonZeroU64;
 use std::time::Duration;
-use zebu_live::checkup::Resource;
 use zebu_protocol::id::Zxid;
+use zebu_protocol::server::RefusedWrites;
+use zebu_protocol::space::{Resource, Room, Shortage, SnapshotAdvice};
 
 /// The longest time that the owner thread waits for new findings. A slow disk may delay them.
 const MAX_WAIT: Duration = Duration::from_millis(100);
@@ -39,10 +35,8 @@ const MIN_ALLOWANCE: u64 = 512 << 10;
 pub struct Findings {
     /// Grows with each measurement.
     pub number: u64,
-    /// What the disks don't allow.
-    disk: Option<Restriction>,
-    /// What the memory doesn't allow.
-    memory: Option<Restriction>,
+    /// What the disks and the memory allow.
+    pub room: Room,
     /// Whether the resident memory is above half of its limit.
     pub is_memory_high: bool,
     /// Grows whenever the gaps in the memory have become worth closing.
@@ -53,12 +47,6 @@ pub struct Findings {
     pub is_purging: bool,
     /// The snapshot that was the newest one for this advice.
     pub after_snapshot: Zxid,
-    /// How much data this server can take. `None` if that is far away.
-    pub capacity: Option<Capacity>,
-    /// How many more bytes of log it can take. `None` if that is far away, or if it can always make room.
-    pub log_limit: Option<NonZeroU64>,
-    /// The bytes of writes per second with which this server keeps up as a follower. `None` if its log has plenty of room.
-    pub write_rate: Option<NonZeroU64>,
     /// The bytes of writes per second that leave enough time for early snapshots, purges and measurements, and for
     /// defragmentation. `None` if none of these is urgent.
     pub pace: Option<NonZeroU64>,
@@ -66,12 +54,13 @@ pub struct Findings {
     snapshot_bytes: u64,
 }
 
-impl Findings {
-    /// What this server is most short of.
-    pub fn shortage(&self) -> Option<(Restriction, Resource)> {
-        let resource = if self.memory > self.disk { Resource::Memory } else { Resource::Disk };
-        self.disk.max(self.memory).map(|restriction| (restriction, resource))
-    }
+/// What the core has made of the findings on all servers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Standing {
+    /// The shortage, here or on another voter, because of which the ensemble refuses writes.
+    pub refusal: Option<Shortage>,
+    /// What this server lacks, if it has stepped aside.
+    pub aside: Option<Resource>,
 }
 
 /// What the monitor and the owner thread tell each other.
@@ -89,11 +78,12 @@ struct State {
     allowed: u64,
     is_measurement_wanted: bool,
     is_stopped: bool,
-    /// The shortage, here or on a voter, because of which this server refuses writes.
-    in_force: Option<Shortage>,
+    standing: Standing,
     /// Learners may still need the log after this transaction.
     kept_log: Option<Zxid>,
     refused_writes: u64,
+    /// Whether connections were closed since the last measurement, because the reserve for small writes is used up.
+    has_disconnected: bool,
     early_snapshots: u64,
 }
 
@@ -128,7 +118,9 @@ impl Space {
 
     /// What this server itself is short of.
     pub fn short_of(&self) -> Option<Resource> {
-        self.state.lock().findings.shortage().map(|(_, resource)| resource)
+        let state = self.state.lock();
+        let found = state.findings.room.shortage().map(|(_, resource)| resource);
+        found.or(state.standing.aside)
     }
 
     /// Has the monitor measure now.
@@ -137,14 +129,15 @@ impl Space {
         self.changed.notify_all();
     }
 
-    /// The shortage, here or on a voter, because of which this server refuses writes.
-    pub fn in_force(&self) -> Option<Shortage> {
-        self.state.lock().in_force
+    /// Whether writes are refused, and whether this server has stepped aside.
+    pub fn standing(&self) -> Standing {
+        self.state.lock().standing
     }
 
-    /// See [`Space::in_force`].
-    pub fn set_in_force(&self, shortage: Option<Shortage>) {
-        self.state.lock().in_force = shortage;
+    /// See [`Space::standing`]. The monitor logs a change.
+    pub fn set_standing(&self, standing: Standing) {
+        self.state.lock().standing = standing;
+        self.measure_soon();
     }
 
     /// Keeps the log after a transaction from purges, until the next call or until the disk is short.
@@ -155,8 +148,10 @@ impl Space {
     }
 
     /// Counts writes that were refused.
-    pub fn count_refused(&self, writes: u64) {
-        self.state.lock().refused_writes += writes;
+    pub fn count_refused(&self, writes: RefusedWrites) {
+        let mut state = self.state.lock();
+        state.refused_writes += writes.count;
+        state.has_disconnected |= writes.disconnected > 0;
     }
 
     /// Counts a snapshot that was begun to free old logs.
@@ -167,7 +162,9 @@ impl Space {
     /// Adds the metrics.
     pub fn write_to(&self, out: &mut Report) {
         let state = self.state.lock();
-        for (key, is_short) in [("disk", state.findings.disk.is_some()), ("memory", state.findings.memory.is_some())] {
+        let room = state.findings.room;
+        for (key, resource, found) in [("disk", Resource::Disk, room.disk), ("memory", Resource::Memory, room.memory)] {
+            let is_short = found.is_some() || state.standing.aside == Some(resource);
             out.keyed_gauge(
                 "space_short",
                 key,
@@ -177,8 +174,8 @@ impl Space {
         }
         out.gauge(
             "refusing_growth",
-            usize::from(state.in_force.is_some()),
-            "1 while writes that add data are refused, because this server or a voter is short of disk or memory.",
+            usize::from(state.standing.refusal.is_some()),
+            "1 while writes that add data are refused, because the voters that have room are no quorum.",
         );
         out.counter(
             "growth_refused_count",

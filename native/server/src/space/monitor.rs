@@ -1,12 +1,11 @@
 //! The thread that measures the disks and the memory, and begins purges.
 
-use super::cleanup::Cleanup;
-use super::memory::{GapWatch, MemoryWatch, SPARE_CONNECTIONS, SPARE_WATCHES, memory_pace, room_for, room_for_clients};
+use super::memory::{GapWatch, SPARE_CONNECTIONS, SPARE_WATCHES, memory_pace, room_for, room_for_clients};
 use super::purges::Purges;
 use super::snapshot_sizes::SnapshotSizes;
-use super::volumes::{self, Measured, Needs, Volumes};
-use super::warnings::{self, Warnings};
-use super::{Capacity, Findings, MAX_WAIT, MIN_ALLOWANCE, Restriction, SnapshotAdvice, Space};
+use super::volumes::{Measured, Needs, Volumes};
+use super::warnings::{Situation, Warnings};
+use super::{Findings, MAX_WAIT, MIN_ALLOWANCE, Space};
 use crate::clients::client_conns::ClientConns;
 use crate::config_file::StorageCfg;
 use crate::metrics::process::resident_bytes;
@@ -16,7 +15,7 @@ use crate::store::purge::purge;
 use crate::store::shared_tree::SharedTree;
 use crate::support::allocator;
 use crate::support::files::{self, FileError};
-use crate::support::memory_limit::{is_high, memory_of, usable_memory};
+use crate::support::memory_limit::{is_high, usable_memory};
 use std::collections::BTreeSet;
 use std::io;
 use std::num::NonZeroU64;
@@ -24,9 +23,10 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 use tracing::debug;
-use zebu_live::checkup::Resource;
 use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::server::ReadStore as _;
+use zebu_protocol::space::{DataSize, Disk, Measurement, Plan, Planner, SnapshotAdvice};
+use zebu_protocol::time;
 use zebu_protocol::tree::Tree;
 
 /// The longest time between two measurements.
@@ -47,17 +47,6 @@ const PACED_HEADROOM_PARTS: u64 = 256;
 
 /// The part of the usable memory that writes in flight may take. Each is copied several times on its way.
 const MEMORY_PARTS_IN_FLIGHT: u64 = 64;
-
-/// How far a leader lets the data exceed a follower's room. A follower that keeps up has noticed its shortage by then.
-const OVERSHOOT: u64 = 2 * MIN_ALLOWANCE;
-
-/// How many allowances the owner thread gets if it always waits for [`MAX_WAIT`].
-const ALLOWANCES_PER_SECOND: u64 = 1000 / MAX_WAIT.as_millis() as u64;
-
-/// The limits of the rate that a follower asks for, in bytes per second. With less room it refuses writes, and with more
-/// it asks for no rate.
-const MIN_WRITE_RATE: u64 = 2 << 20;
-const MAX_WRITE_RATE: u64 = 256 << 20;
 
 /// While a server makes room, clients need at least so many seconds to use up the headroom of that moment. So they get
 /// slower and slower if that takes long.
@@ -97,9 +86,10 @@ impl Monitor {
             volumes: volumes_of(dirs, cfg),
             purges: Purges::new(cfg.purge_interval),
             sizes: SnapshotSizes::new(cfg.compression),
-            memory: MemoryWatch::default(),
+            planner: Planner::default(),
+            started: Instant::now(),
+            disks: Vec::new(),
             gaps: GapWatch::default(),
-            cleanup: Cleanup::default(),
             first_served: None,
             warnings: Warnings::default(),
             findings: Findings::default(),
@@ -138,9 +128,11 @@ struct Worker {
     volumes: Volumes,
     purges: Purges,
     sizes: SnapshotSizes,
-    memory: MemoryWatch,
+    planner: Planner,
+    started: Instant,
+    /// As they were last measured.
+    disks: Vec<Measured>,
     gaps: GapWatch,
-    cleanup: Cleanup,
     first_served: Option<Instant>,
     warnings: Warnings,
     findings: Findings,
@@ -152,10 +144,12 @@ impl Worker {
     fn run(mut self) {
         let space = self.watched.space.clone();
         loop {
+            // The core has had time to act on the last findings, so the log can say what has followed from them.
+            self.warn();
             self.measure();
 
             let mut state = space.state.lock();
-            let is_urgent = self.findings.shortage().is_some() || self.findings.is_memory_high;
+            let is_urgent = self.findings.room.shortage().is_some() || self.findings.is_memory_high;
             let pause = if is_urgent { SHORT_INTERVAL } else { INTERVAL };
             let pause = self.purges.interval.map_or(pause, |interval| interval.min(pause));
             space.changed.wait_while_for(&mut state, |state| !state.is_measurement_wanted && !state.is_stopped, pause);
@@ -175,41 +169,49 @@ impl Worker {
         let is_serving = (self.watched.is_serving)();
         let is_start = is_serving && self.first_served.is_none();
         if is_serving && self.first_served.get_or_insert_with(Instant::now).elapsed() >= SETTLING {
-            self.memory.settle();
+            self.planner.settle();
         }
 
-        let (plain_size, data) = self.watched.tree.read(|state| (state.tree.snapshot_size(), memory_of(&state.tree)));
+        let data = self.watched.tree.read(|state| DataSize::of(&state.tree));
         // The health check reports a disk that can't be read, and the log's next write ends the server.
-        let disks = self.measure_disks(plain_size, is_serving, is_start);
-        let disks = disks.inspect_err(|error| debug!("{error}; assuming that there is room")).unwrap_or_default();
-        let (resident, limit) = (resident_bytes().unwrap_or(0) as u64, usable_memory() as u64);
-        let memory = self.memory.outlook(resident, limit, is_serving.then_some(data));
+        let disks = self.measure_disks(data.bytes, is_serving, is_start);
+        self.disks = disks.inspect_err(|error| debug!("{error}; assuming that there is room")).unwrap_or_default();
+        self.warnings.check_history(&self.disks, &self.volumes);
+        let resident = resident_bytes().unwrap_or(0) as u64;
+        let limit = usable_memory() as u64;
 
-        self.findings.disk = self.disk_restriction(&disks, plain_size);
-        self.findings.memory = memory.restriction();
+        let plan = self.plan(data, resident, is_serving);
+        self.findings.room = plan.room;
+        self.findings.advice = plan.advice;
         self.findings.is_memory_high = is_high(resident);
         allocator::return_at_once(self.findings.is_memory_high);
-        self.findings.defragmentations += u64::from(self.gaps.is_due(resident, limit, data, taken));
-        self.findings.advice = if is_serving { volumes::advice(&disks) } else { SnapshotAdvice::WhenDue };
-        self.findings.capacity = if is_serving { capacity(plain_size, &disks, memory.growth) } else { None };
+        self.findings.defragmentations += u64::from(self.gaps.is_due(resident, limit, data.in_memory(), taken));
 
-        let on_disk = disks.iter().map(|one| one.outlook.headroom.unsigned_abs()).min().unwrap_or(u64::MAX);
-        self.limit_clients(on_disk, resident, limit);
-
-        let headroom = on_disk.min(memory.headroom);
-        let parts = if self.findings.advice == SnapshotAdvice::Now { PACED_HEADROOM_PARTS } else { HEADROOM_PARTS };
-        let allowance = MIN_ALLOWANCE.max(headroom / parts);
-        self.limit_leader(&disks, allowance, is_serving);
-        let rate = self.disk_pace(&disks, on_disk).into_iter().chain(memory_pace(resident, limit)).min();
+        self.limit_clients(plan.disk_headroom, resident, limit);
+        self.watched.backlog.set_log_room(self.disks.iter().map(|one| one.disk.log_room()).min().unwrap_or(u64::MAX));
+        let rate = self.disk_pace(&plan).into_iter().chain(memory_pace(resident, limit)).min();
         self.findings.pace = rate.and_then(|rate| NonZeroU64::new(rate.max(1).next_multiple_of(PACE_STEP)));
-        self.purge_if_due(&disks);
-        self.publish(&before, taken + allowance);
+        self.purge_if_due(plan.wants_purge);
 
-        self.warn(&disks, resident, limit);
+        let parts = if plan.advice == SnapshotAdvice::Now { PACED_HEADROOM_PARTS } else { HEADROOM_PARTS };
+        let allowance = MIN_ALLOWANCE.max(plan.disk_headroom.min(plan.memory_headroom) / parts);
+        self.publish(&before, taken + allowance);
     }
 
-    fn purge_if_due(&mut self, disks: &[Measured]) {
-        let is_wanted = disks.iter().any(|one| one.outlook.wants_purge);
+    fn plan(&mut self, data: DataSize, resident: u64, is_serving: bool) -> Plan {
+        let disks: Vec<Disk> = self.disks.iter().map(|one| one.disk.clone()).collect();
+        let measured = Measurement {
+            disks: &disks,
+            compresses_snapshots: self.sizes.last().is_some(),
+            resident,
+            memory_limit: usable_memory() as u64,
+            data,
+            is_serving,
+        };
+        self.planner.plan(&measured, time::Instant::ZERO + self.started.elapsed())
+    }
+
+    fn purge_if_due(&mut self, is_wanted: bool) {
         if self.purges.is_due(is_wanted, (self.findings.after_snapshot, self.kept_log)) {
             self.purges.begin(self.volumes.clone(), self.kept_log, self.watched.space.clone());
         }
@@ -273,30 +275,14 @@ impl Worker {
         Ok(disks)
     }
 
-    fn disk_restriction(&mut self, disks: &[Measured], plain_size: u64) -> Option<Restriction> {
-        // Writes that go on too soon could take the room of the snapshots that end the shortage.
-        let is_snapshot_due = disks.iter().any(|one| one.outlook.advice == SnapshotAdvice::Now);
-        let held = if is_snapshot_due && self.volumes.purges { self.findings.disk } else { None };
-
-        let found = disks.iter().filter_map(|one| one.outlook.restriction).max();
-        let is_cleanup = self.cleanup.goes_on(found.is_some(), plain_size, Instant::now());
-        let keeps_room = is_cleanup && disks.iter().any(|one| one.disk.is_log_stuck());
-
-        found.max(held).max(keeps_room.then_some(Restriction::LargeUpdates))
-    }
-
-    fn disk_pace(&self, disks: &[Measured], headroom: u64) -> Option<u64> {
+    fn disk_pace(&self, plan: &Plan) -> Option<u64> {
         // The disk may really be short.
         if self.sizes.is_assumed() {
             return Some(PACE_STEP);
         }
-        self.is_making_room(disks).then_some(headroom / PACE_SECONDS)
-    }
 
-    /// Whether an early snapshot or a purge is about to free space.
-    fn is_making_room(&self, disks: &[Measured]) -> bool {
-        let frees_space = |one: &Measured| one.outlook.advice == SnapshotAdvice::Now || one.outlook.wants_purge;
-        self.volumes.purges && disks.iter().any(frees_space)
+        let is_making_room = plan.wants_purge || self.disks.iter().any(|one| one.outlook.advice == SnapshotAdvice::Now);
+        is_making_room.then_some(plan.disk_headroom / PACE_SECONDS)
     }
 
     /// A guess at the size of a compressed snapshot must not make the server refuse writes. Returns whether a
@@ -306,7 +292,8 @@ impl Worker {
             return false;
         };
 
-        let tolerated = if outlook.restriction.is_some() { disk.reserve / 2 } else { disk.reserve.max(disk.free / 8) };
+        let reserve = disk.reserve();
+        let tolerated = if outlook.restriction.is_some() { reserve / 2 } else { reserve.max(disk.free / 8) };
         self.sizes.refine(&self.watched.tree, plain_size, tolerated.unsigned_abs())
     }
 
@@ -326,40 +313,21 @@ impl Worker {
         clients.set_write_room(usize::try_from(in_flight).unwrap_or(usize::MAX));
     }
 
-    /// A follower slows down in two ways: it takes a second to fill its log's room, and it waits after each allowance
-    /// during early snapshots. It asks for about half of that speed, so that it doesn't fall behind.
-    fn limit_leader(&mut self, disks: &[Measured], allowance: u64, is_serving: bool) {
-        let room = disks.iter().map(|one| one.disk.log_room()).min().unwrap_or(u64::MAX);
-        self.watched.backlog.set_log_room(room);
+    fn warn(&mut self) {
+        let mut state = self.watched.space.state.lock();
+        let standing = state.standing;
+        let has_disconnected = std::mem::take(&mut state.has_disconnected);
+        drop(state);
 
-        // Before a server serves, it makes no snapshots, and so can't free its log.
-        let is_limited = !is_serving && disks.iter().any(|one| one.disk.has_logs && !one.disk.is_ample());
-        let log_limit = disks.iter().filter_map(|one| one.outlook.log_limit).chain(is_limited.then_some(room)).min();
-
-        // In steps, so that it is not reported after each write.
-        self.findings.log_limit = log_limit.and_then(|bytes| NonZeroU64::new((bytes + 1).next_multiple_of(OVERSHOOT)));
-
-        let mut rate = room / 2;
-        if self.findings.advice == SnapshotAdvice::Now {
-            rate = rate.min((allowance + MIN_ALLOWANCE).saturating_mul(ALLOWANCES_PER_SECOND));
-        }
-
-        let rate = rate.next_multiple_of(MIN_WRITE_RATE).max(MIN_WRITE_RATE);
-        self.findings.write_rate = if rate < MAX_WRITE_RATE { NonZeroU64::new(rate) } else { None };
-    }
-
-    fn warn(&mut self, disks: &[Measured], resident: u64, limit: u64) {
-        let fullest = disks.iter().max_by_key(|one| one.outlook.restriction);
-        let elsewhere = self.watched.space.in_force().filter(|shortage| shortage.server != self.watched.id);
-
-        match (self.findings.shortage(), fullest, elsewhere) {
-            (Some((restriction, Resource::Disk)), Some(disk), _) => {
-                self.warnings.short(restriction, || warnings::disk(disk, &self.volumes));
-            }
-            (Some((restriction, _)), ..) => self.warnings.short(restriction, || warnings::memory(resident, limit)),
-            (None, _, Some(other)) => self.warnings.short(other.restriction, || warnings::elsewhere(other)),
-            (None, _, None) => self.warnings.not_short(),
-        }
+        self.warnings.check(&Situation {
+            id: self.watched.id,
+            room: &self.findings.room,
+            disks: &self.disks,
+            volumes: &self.volumes,
+            memory_limit: usable_memory() as u64,
+            standing,
+            has_disconnected,
+        });
     }
 
     fn publish(&self, before: &Findings, allowed: u64) {
@@ -369,10 +337,10 @@ impl Worker {
         drop(state);
         space.changed.notify_all();
 
-        let news = |findings: &Findings| {
-            (findings.shortage(), findings.advice, findings.capacity, findings.log_limit, findings.write_rate)
-        };
-        if news(&findings) != news(before) || findings.advice == SnapshotAdvice::Now || findings.is_memory_high {
+        let news = |findings: &Findings| (findings.room.shortage(), findings.room.full, findings.advice);
+        // The core needs its room before the first election.
+        let is_news = before.number == 0 || news(&findings) != news(before);
+        if is_news || findings.advice == SnapshotAdvice::Now || findings.is_memory_high {
             (self.watched.wake_owner)();
         }
     }
@@ -390,14 +358,6 @@ fn log_of_closes(tree: &Tree) -> u64 {
         paths.len() as u64 * (longer + size_of::<i32>()) as u64
     };
     tree.ephemerals().values().map(of_session).sum()
-}
-
-/// How much data fits on the disks and, with `in_memory` more bytes, into the memory.
-fn capacity(plain_size: u64, disks: &[Measured], in_memory: Option<u64>) -> Option<Capacity> {
-    let on_disk = disks.iter().find_map(|one| one.outlook.growth);
-    let with =
-        |(growth, resource): (Option<u64>, _)| Some(Capacity { bytes: plain_size + growth? + OVERSHOOT, resource });
-    [(on_disk, Resource::Disk), (in_memory, Resource::Memory)].into_iter().filter_map(with).min()
 }
 
 /// Lets the disk catch up while the owner thread waits. So close to a limit, few writes are in flight.

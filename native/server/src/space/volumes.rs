@@ -1,15 +1,11 @@
 //! Measures the disks of a server's snapshots and logs.
 
-use super::disk::{Disk, Outlook, SnapshotAdvice};
 use crate::platform::file::{free_space, id_at, space_freed_by_removal, total_space};
 use crate::support::files::{self, FileError};
 use std::path::{Path, PathBuf};
 use zebu_protocol::disk::names::{self, DataFile};
 use zebu_protocol::id::Zxid;
-
-/// The limits of the log's reserve.
-const MIN_RESERVE: u64 = 2 << 20;
-const MAX_RESERVE: u64 = 64 << 20;
+use zebu_protocol::space::{Disk, MIN_RESERVE, Outlook};
 
 /// A disk of this size or more needs no shorter log files than the default.
 const LARGE_DISK: u64 = 8 << 30;
@@ -19,12 +15,11 @@ const MIN_LOG_FILE: u64 = 512 << 10;
 
 /// The space on the disk of `dir` that a snapshot never takes.
 pub fn log_reserve(dir: &Path) -> u64 {
-    total_space(dir).map_or(0, reserve_of)
-}
-
-/// Some file systems report no size, and then no free space either.
-pub(super) fn reserve_of(total: u64) -> u64 {
-    if total == 0 { 0 } else { (total / 64).clamp(MIN_RESERVE, MAX_RESERVE) }
+    match total_space(dir) {
+        // Some file systems report no size, and then no free space either.
+        Ok(0) | Err(_) => 0,
+        Ok(_) => MIN_RESERVE.unsigned_abs(),
+    }
 }
 
 /// The size at which a log file ends; 0 for none. A purge keeps whole files, so a small disk needs short ones.
@@ -83,21 +78,21 @@ impl Volumes {
 
         let mut measured = Vec::new();
         for (dir, needs, has_logs) in places {
-            let disk = self.measure_disk(dir, needs, has_logs)?;
-            if disk.total > 0 {
-                measured.push(Measured { dir: dir.clone(), outlook: disk.outlook(self.purges), disk });
+            let total = total_space(dir).map_err(FileError::new("can't measure the size of", dir))?;
+            // Some file systems report no size, and then no free space either.
+            if total > 0 {
+                let disk = self.measure_disk(dir, needs, has_logs)?;
+                measured.push(Measured { dir: dir.clone(), outlook: disk.outlook(), disk });
             }
         }
         Ok(measured)
     }
 
     fn measure_disk(&self, dir: &Path, needs: Needs, has_logs: bool) -> Result<Disk, FileError> {
-        let failed = || FileError::new("can't measure the free space of", dir);
-        let total = total_space(dir).map_err(failed())?;
+        let free = free_space(dir).map_err(FileError::new("can't measure the free space of", dir))?;
         let mut disk = Disk {
-            total: signed(total),
-            free: signed(free_space(dir).map_err(failed())?) - signed(needs.unsynced),
-            reserve: signed(reserve_of(total)),
+            free: signed(free) - signed(needs.unsynced),
+            purges: self.purges,
             snapshot: signed(needs.snapshot),
             has_logs,
             deletes: signed(needs.deletes),
@@ -137,13 +132,6 @@ impl Volumes {
         disk.logs = logs.map(|(first, path)| (first, freed(&path, disk.has_logs))).collect();
         Ok(())
     }
-}
-
-/// What the disks together say about the next snapshot.
-pub(super) fn advice(measured: &[Measured]) -> SnapshotAdvice {
-    let has = |advice| measured.iter().any(|one| one.outlook.advice == advice);
-    let by_rank = [SnapshotAdvice::NoRoom, SnapshotAdvice::Later, SnapshotAdvice::Now];
-    by_rank.into_iter().find(|advice| has(*advice)).unwrap_or_default()
 }
 
 /// Sums of a few such numbers don't overflow.

@@ -1,102 +1,194 @@
-//! Tells the operator what is short, and what to do.
+//! Tells the operator what is short, what follows from that, and what to do.
 
-use super::disk::SnapshotAdvice;
-use super::shortage::{Restriction, Shortage};
+use super::Standing;
 use super::volumes::{Measured, Volumes};
 use crate::store::replaced_files;
 use std::time::{Duration, Instant};
 use tracing::{info, warn};
-use zebu_live::checkup::Resource;
+use zebu_protocol::id::ServerId;
+use zebu_protocol::space::{Resource, Restriction, Room, Shortage, SnapshotAdvice};
 
 /// The time between two warnings. A server at its limit may refuse and accept writes many times in between.
 const INTERVAL: Duration = Duration::from_secs(60);
 
+/// The same for the warning that history is removed early.
+const HISTORY_INTERVAL: Duration = Duration::from_secs(3600);
+
 /// How long there must be room before the log says so. The next shortage is then logged at once.
 const CALM: Duration = Duration::from_secs(5);
 
+/// How long a server has to be short before the log says that the others have room. Their reports take a moment.
+const REPORT_WAIT: Duration = Duration::from_millis(800);
+
 const DELETE: &str = "delete znodes (`zebu cli largest` finds them)";
+
+/// What a shortage has led to, from the mildest to the worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Consequence {
+    None,
+    Refusal(Restriction),
+    ReserveUsedUp,
+    SteppedAside,
+}
+
+/// What the last measurement has found.
+pub(super) struct Situation<'a> {
+    pub id: ServerId,
+    pub room: &'a Room,
+    pub disks: &'a [Measured],
+    pub volumes: &'a Volumes,
+    pub memory_limit: u64,
+    pub standing: Standing,
+    /// Whether connections were closed since the last measurement, because the reserve is used up.
+    pub has_disconnected: bool,
+}
 
 /// Logs shortages at a limited rate.
 #[derive(Debug, Default)]
 pub(super) struct Warnings {
     /// When the last warning was logged, and for what. `None` once the log has said that there is room.
-    warned: Option<(Instant, Restriction)>,
-    /// When the server was last short.
-    short_at: Option<Instant>,
+    warned: Option<(Instant, Consequence)>,
+    /// When the present shortage began, and when it was last seen.
+    short: Option<(Instant, Instant)>,
+    warned_of_history: Option<Instant>,
 }
 
 impl Warnings {
-    /// `why` names the cause and the remedy.
-    pub fn short(&mut self, restriction: Restriction, why: impl FnOnce() -> String) {
-        self.short_at = Some(Instant::now());
-        if self.warned.is_none_or(|(at, before)| at.elapsed() >= INTERVAL || restriction > before) {
-            self.warned = Some((Instant::now(), restriction));
-            let allowed = if restriction == Restriction::AllWrites { "reads" } else { "reads, deletes" };
-            warn!(
-                "refusing {} with the error BadArguments; {allowed} and sessions go on. {}",
-                restriction.description(),
-                why()
-            );
+    pub fn check(&mut self, situation: &Situation<'_>) {
+        let Standing { refusal, aside } = situation.standing;
+        if situation.room.shortage().is_none() && refusal.is_none() && aside.is_none() {
+            return self.not_short();
+        }
+
+        let since = self.short.map_or_else(Instant::now, |(since, _)| since);
+        self.short = Some((since, Instant::now()));
+        let consequence = match (aside, refusal) {
+            (Some(_), _) => Consequence::SteppedAside,
+            (None, Some(_)) if situation.has_disconnected => Consequence::ReserveUsedUp,
+            (None, Some(shortage)) => Consequence::Refusal(shortage.restriction),
+            (None, None) if since.elapsed() < REPORT_WAIT => return,
+            (None, None) => Consequence::None,
+        };
+
+        let is_news = |(at, before): (Instant, Consequence)| {
+            let is_back = before == Consequence::SteppedAside && consequence != before;
+            at.elapsed() >= INTERVAL || consequence > before || is_back
+        };
+        if self.warned.is_none_or(is_news) {
+            self.warned = Some((Instant::now(), consequence));
+            warn!("{}. {}", consequence.describe(), situation.cause());
         }
     }
 
-    pub fn not_short(&mut self) {
-        if self.short_at.take_if(|at| at.elapsed() >= CALM).is_some() {
-            self.warned = None;
+    fn not_short(&mut self) {
+        let has_ended = self.short.take_if(|(_, seen)| seen.elapsed() >= CALM).is_some();
+        if has_ended && self.warned.take().is_some() {
             info!("there is room again; accepting all writes");
         }
     }
-}
 
-pub(super) fn disk(Measured { dir, disk, outlook }: &Measured, volumes: &Volumes) -> String {
-    if volumes.purges && (outlook.advice == SnapshotAdvice::Now || outlook.restriction.is_none()) {
-        return format!(
-            "This server is short of disk: it needs the rest of {} for snapshots, after which it purges old logs and \
-             goes on. If this happens often, enlarge the disk",
-            dir.display()
+    /// To be called before the server acts on a measurement.
+    pub fn check_history(&mut self, disks: &[Measured], volumes: &Volumes) {
+        let Some(Measured { dir, disk, .. }) = disks.iter().find(|one| one.outlook.shortens_history) else { return };
+        if self.warned_of_history.is_some_and(|at| at.elapsed() < HISTORY_INTERVAL) {
+            return;
+        }
+
+        self.warned_of_history = Some(Instant::now());
+        warn!(
+            "{} has only {} MiB free. To make room, this server will make snapshots and purge earlier than its settings \
+             say. It still keeps {} snapshots, but they reach less far back. To keep your history, enlarge the disk or \
+             free some space",
+            dir.display(),
+            disk.free.max(0) >> 20,
+            volumes.retain
         );
     }
-
-    let mut remedies = vec!["enlarge the disk or free some space".to_string()];
-    if !volumes.purges {
-        remedies.push("run `zebu purge ZOO_CFG`, and set autopurge.purgeInterval".into());
-    }
-    if volumes.retain > 3 {
-        remedies.push(format!("lower autopurge.snapRetainCount ({})", volumes.retain));
-    }
-    if let Ok(replaced @ 1..) = replaced_files::size(dir).map(|bytes| bytes >> 20) {
-        remedies.push(format!("remove {replaced} MiB of replaced data with `zebu purge --replaced ZOO_CFG`"));
-    }
-    if disk.snapshot > disk.reserve && outlook.restriction < Some(Restriction::AllWrites) {
-        remedies.push(DELETE.into());
-    }
-
-    format!(
-        "This server is short of disk: {} has {} MiB free, and needs {} MiB for snapshots and the log's reserve. To go \
-         on, {}",
-        dir.display(),
-        disk.free.max(0) >> 20,
-        (disk.room_for_growth() >> 20) + 1,
-        remedies.join("; or ")
-    )
 }
 
-pub(super) fn memory(resident: u64, limit: u64) -> String {
-    format!(
-        "This server is short of memory: it uses {} of {} MiB. To go on, {DELETE}; or raise the limit of its container, \
-         or memoryLimitInKb, and restart it",
-        resident >> 20,
-        limit >> 20
-    )
+impl Consequence {
+    fn describe(self) -> String {
+        match self {
+            Consequence::None => {
+                "writes go on, since the other servers have room; this one follows as long as it can".into()
+            }
+            Consequence::Refusal(restriction) => format!(
+                "refusing {restriction} with the error BadArguments; reads, deletes and sessions go on, and small writes \
+                 as long as a reserve lasts"
+            ),
+            Consequence::ReserveUsedUp => {
+                "closing the connections of clients that make small writes, since the reserve for them is used up"
+                    .into()
+            }
+            Consequence::SteppedAside => {
+                "stepping aside, so that the other servers go on without this one; it returns by itself".into()
+            }
+        }
+    }
 }
 
-pub(super) fn elsewhere(Shortage { server, resource, .. }: Shortage) -> String {
-    let resource = match resource {
-        Resource::Disk => "disk",
-        Resource::Memory => "memory",
-    };
-    format!(
-        "Server {server} is short of {resource}, and its log says what to do. If the others have room, stopping server \
-         {server} also lets the writes go on"
-    )
+impl Situation<'_> {
+    /// Names the cause and the remedy.
+    fn cause(&self) -> String {
+        let own = self.room.shortage().map(|(_, resource)| resource);
+        let fullest = self.disks.iter().max_by_key(|one| one.outlook.restriction);
+        match (own, fullest, self.standing) {
+            (Some(Resource::Disk), Some(disk), _) => self.disk(disk),
+            (Some(_), ..) => self.memory(),
+            (None, _, Standing { aside: Some(resource), .. }) => {
+                format!("This server is short of {resource} for the leader's data. To go on, give it more, or {DELETE}")
+            }
+            (None, _, Standing { refusal: Some(Shortage { server, resource, .. }), .. }) if server != self.id => {
+                format!(
+                    "Server {server} is short of {resource}, and the servers that have room are no quorum. Its log says \
+                     what to do"
+                )
+            }
+            (None, ..) => "This server has room again, and the refusal ends in a moment".into(),
+        }
+    }
+
+    fn disk(&self, Measured { dir, disk, outlook }: &Measured) -> String {
+        let volumes = self.volumes;
+        let makes_room = outlook.advice == SnapshotAdvice::Now || outlook.restriction.is_none();
+        if volumes.purges && makes_room && self.standing.aside.is_none() {
+            return format!(
+                "This server is short of disk: it needs the rest of {} for snapshots, after which it purges old logs \
+                 and goes on. If this happens often, enlarge the disk",
+                dir.display()
+            );
+        }
+
+        let mut remedies = vec!["enlarge the disk or free some space".to_string()];
+        if !volumes.purges {
+            remedies.push("run `zebu purge ZOO_CFG`, and set autopurge.purgeInterval".into());
+        }
+        if volumes.retain > 3 {
+            remedies.push(format!("lower autopurge.snapRetainCount ({})", volumes.retain));
+        }
+        if let Ok(replaced @ 1..) = replaced_files::size(dir).map(|bytes| bytes >> 20) {
+            remedies.push(format!("remove {replaced} MiB of replaced data with `zebu purge --replaced ZOO_CFG`"));
+        }
+        if disk.snapshot > disk.reserve() {
+            remedies.push(DELETE.into());
+        }
+
+        format!(
+            "This server is short of disk: {} has {} MiB free, and needs {} MiB for snapshots and the log's reserve. To \
+             go on, {}",
+            dir.display(),
+            disk.free.max(0) >> 20,
+            (disk.room_for_growth() >> 20) + 1,
+            remedies.join("; or ")
+        )
+    }
+
+    fn memory(&self) -> String {
+        format!(
+            "This server is short of memory: it has {} of {} MiB left. To go on, {DELETE}; or raise the limit of its \
+             container, or memoryLimitInKb, and restart it",
+            self.room.free_memory >> 20,
+            self.memory_limit >> 20
+        )
+    }
 }

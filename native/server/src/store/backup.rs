@@ -4,7 +4,6 @@ use super::compression::decompress;
 use super::inspect::kind_of_snapshot;
 use super::snapshots::{SnapshotFile, Unusable};
 use crate::support::files::{FileError, ReadAhead};
-use crate::support::memory_limit::memory_of_snapshot;
 use bytes::Bytes;
 use std::collections::HashSet;
 use std::fmt;
@@ -13,6 +12,7 @@ use std::io::{self, BufReader, Read as _};
 use std::path::Path;
 use zebu_protocol::disk::snapshot::SnapshotPart;
 use zebu_protocol::id::{Epoch, Zxid};
+use zebu_protocol::space::DataSize;
 use zebu_protocol::tree::{SnapshotError, Tree, acl, digest, path};
 
 /// How many epochs a restored ensemble skips. The old ensemble went on after the backup. Its zxids must not be used
@@ -136,7 +136,7 @@ impl Backup {
     /// About the memory that its tree needs. `size` is that of the file without compression.
     pub fn memory(&self, size: u64) -> u64 {
         let acl_bytes = size.saturating_sub(self.znode_bytes);
-        memory_of_snapshot(size, self.znodes) + acl_bytes * ACL_COPIES + self.acls * ACL_OVERHEAD
+        DataSize::new(size, self.znodes).in_memory() + acl_bytes * ACL_COPIES + self.acls * ACL_OVERHEAD
     }
 
     /// The epoch after which a restored ensemble continues.

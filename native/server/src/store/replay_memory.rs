@@ -2,7 +2,8 @@
 
 use crate::metrics::process::resident_bytes;
 use crate::support::allocator;
-use crate::support::memory_limit::{is_high, memory_of, usable_memory};
+use crate::support::memory_limit::{is_high, usable_memory};
+use zebu_protocol::space::DataSize;
 use zebu_protocol::tree::{Defragmentation, Tree};
 
 /// The bytes of log between two looks at the resident memory.
@@ -32,7 +33,7 @@ impl ReplayMemory {
         let is_high = is_high(resident());
         allocator::return_at_once(is_high);
 
-        let data = memory_of(tree);
+        let data = DataSize::of(tree).in_memory();
         if is_high && resident() > data + self.excess + usable_memory() as u64 / 100 * LEAST_GAPS {
             let mut pass = Defragmentation::default();
             while pass.step(tree) {}

@@ -3,10 +3,6 @@
 use crate::platform::{cgroup, usage};
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
-use zebu_protocol::tree::Tree;
-
-/// About the memory that a znode needs in addition to its size in a snapshot.
-const ZNODE_OVERHEAD: u64 = 128;
 
 /// The lowest `memoryLimitInKb` of the servers in this process, in bytes.
 static CONFIGURED: AtomicUsize = AtomicUsize::new(usize::MAX);
@@ -34,14 +30,4 @@ pub fn queue_limit() -> usize {
 /// Whether the resident memory is so high that the server has to use it sparingly.
 pub fn is_high(resident: u64) -> bool {
     resident > usable_memory() as u64 / 2
-}
-
-/// About the memory that a tree needs without gaps.
-pub fn memory_of(tree: &Tree) -> u64 {
-    memory_of_snapshot(tree.snapshot_size(), tree.len() as u64)
-}
-
-/// The same for the tree in an uncompressed snapshot.
-pub fn memory_of_snapshot(bytes: u64, znodes: u64) -> u64 {
-    bytes + znodes * ZNODE_OVERHEAD
 }

@@ -6,6 +6,7 @@ mod hung_disks;
 mod liveness;
 mod multis;
 mod sessions;
+mod shortages;
 mod syncs;
 
 use super::*;

@@ -135,7 +135,8 @@ impl Peer {
             Role::Leading(leader) => (false, Some(true), leader.keeps_waiting(server)),
         };
         let is_lost = self.state.integrity.is_lost();
-        Contact { hears: self.state.heard(server, now).is_some(), backs, has_quorum, is_busy, is_lost }
+        let data = self.room().map(|room| room.data);
+        Contact { hears: self.state.heard(server, now).is_some(), backs, has_quorum, is_busy, is_lost, data }
     }
 
     /// What this server says about its backers while it looks for a leader.
@@ -148,7 +149,8 @@ impl Peer {
         Told {
             state: self.server_state(),
             is_established: self.is_established(),
-            contact: self.contact_with(server, now),
+            // Another size of the data is no news.
+            contact: Contact { data: None, ..self.contact_with(server, now) },
         }
     }
 
@@ -157,7 +159,7 @@ impl Peer {
         let contact = self.state.edition.has_contacts().then(|| {
             let told = self.news_for(to, cx.now.mono);
             self.doubts.told.insert(to, told);
-            told.contact
+            self.contact_with(to, cx.now.mono)
         });
 
         let mut notification = self.notification(to, contact, cx.now.mono);
@@ -243,7 +245,8 @@ mod tests {
     fn a_contact_is_read_as_it_was_written() {
         for has_quorum in [None, Some(false), Some(true)] {
             let (is_busy, is_lost) = (has_quorum.is_some(), has_quorum == Some(false));
-            let contact = Contact { hears: true, backs: has_quorum.is_none(), has_quorum, is_busy, is_lost };
+            let data = has_quorum.map(|_| crate::space::DataSize::new(5000, 7));
+            let contact = Contact { hears: true, backs: has_quorum.is_none(), has_quorum, is_busy, is_lost, data };
             assert_eq!(Contact::detach(&contact.attach("version=0")), (Some(contact), "version=0"));
         }
         assert_eq!(Contact::detach("version=0"), (None, "version=0"));

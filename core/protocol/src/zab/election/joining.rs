@@ -54,9 +54,13 @@ impl Peer {
         in_this_round.or_else(|| quorum_in(&voting.established_votes))
     }
 
-    /// Ends the election with the leader that `supporters` have. Returns false if it has to be asked again first.
+    /// Ends the election with the leader that `supporters` have. Returns false if it has to be asked again first, or if
+    /// this server has no room to follow it.
     pub(super) fn join(&mut self, ballot: Ballot, supporters: BTreeSet<ServerId>, cx: &mut StepContext<'_>) -> bool {
         let leader = ballot.vote.leader;
+        if self.stays_aside(leader, &supporters) {
+            return false;
+        }
         if !self.is_confirmed(leader, Some(&supporters).filter(|_| leader == self.state.config.id), cx) {
             return false;
         }

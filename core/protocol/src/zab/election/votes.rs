@@ -204,6 +204,12 @@ impl Peer {
             return;
         }
 
+        if self.stays_aside(vote.leader, &voters) {
+            // The next round finds that leader established, and waits there until this server has room.
+            self.role = Role::Looking(Election::waiting(Some(cx.now.mono + self.state.config.tick)));
+            return;
+        }
+
         let voters = voters.into_iter().collect();
         self.final_vote = vote;
         cx.fx.report(|| ProtocolEvent::Elected {

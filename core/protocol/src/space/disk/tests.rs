@@ -1,11 +1,13 @@
 //! A model of a server that follows the advice, on disks of several sizes.
 
 use super::*;
+use alloc::vec;
 
 const MIB: i64 = 1 << 20;
 
 struct Model {
     disk: Disk,
+    total: i64,
     zxid: i64,
     since_snapshot: i64,
     early_snapshots: usize,
@@ -14,12 +16,10 @@ struct Model {
 impl Model {
     fn new(total_mib: i64, retain: usize) -> Model {
         let total = total_mib * MIB;
-        let reserve = crate::space::volumes::reserve_of(total.unsigned_abs()) as i64;
         let (snapshots, logs) = (vec![(Zxid(0), 0)], vec![(Zxid(1), 0)]);
         let disk = Disk {
-            total,
             free: total,
-            reserve,
+            purges: true,
             snapshot: 1000,
             has_logs: true,
             retain,
@@ -27,7 +27,7 @@ impl Model {
             logs,
             ..Disk::default()
         };
-        Model { disk, zxid: 0, since_snapshot: 0, early_snapshots: 0 }
+        Model { disk, total, zxid: 0, since_snapshot: 0, early_snapshots: 0 }
     }
 
     /// Logs a write of `bytes` that adds `growth` to the data, unless it is refused.
@@ -44,7 +44,7 @@ impl Model {
 
     fn log(&mut self, bytes: i64) {
         self.zxid += 1;
-        if self.disk.logs.last().unwrap().1 > (self.disk.total / 32).min(256 * MIB) {
+        if self.disk.logs.last().unwrap().1 > (self.total / 32).min(256 * MIB) {
             self.disk.logs.push((Zxid(self.zxid), 0));
         }
         self.disk.logs.last_mut().unwrap().1 += bytes;
@@ -55,7 +55,7 @@ impl Model {
 
     fn settle(&mut self) -> Option<Restriction> {
         for _ in 0..=MAX_STEPS + 2 {
-            let outlook = self.disk.outlook(true);
+            let outlook = self.disk.outlook();
             if outlook.wants_purge {
                 self.purge();
                 continue;
@@ -73,7 +73,7 @@ impl Model {
     fn snapshot(&mut self) {
         self.log(100);
         self.disk.free -= self.disk.snapshot;
-        assert!(self.disk.free >= self.disk.reserve - 100, "a snapshot has taken the reserve");
+        assert!(self.disk.free >= MIN_RESERVE - 100, "a snapshot has taken the reserve");
         self.disk.snapshots.push((Zxid(self.zxid), self.disk.snapshot));
         self.disk.logs.push((Zxid(self.zxid + 1), 0));
         self.since_snapshot = 0;
@@ -89,7 +89,7 @@ impl Model {
 
     /// Adds data until that is refused, and returns its size.
     fn fill(&mut self) -> i64 {
-        let step = self.disk.total / 1000;
+        let step = self.total / 1000;
         while self.write(step, step) {}
         self.disk.snapshot
     }
@@ -100,7 +100,7 @@ fn data_that_fits_can_be_updated_without_end() {
     for (total_mib, retain) in [(64, 3), (600, 3), (10 << 10, 3), (10 << 10, 10)] {
         for share in [1000, 30, 8, 6] {
             let mut model = Model::new(total_mib, retain);
-            let (step, data) = (model.disk.total / 1000, model.disk.total * 3 / retain as i64 / share);
+            let (step, data) = (model.total / 1000, model.total * 3 / retain as i64 / share);
             while model.disk.snapshot < data {
                 assert!(model.write(step, step));
             }
@@ -118,7 +118,7 @@ fn growth_is_refused_and_goes_on_after_half_is_deleted() {
         let mut model = Model::new(total_mib, 3);
         for round in 0..8 {
             let data = model.fill();
-            assert!(data > model.disk.total / 8, "{total_mib} MiB, round {round}: only {} MiB", data / MIB);
+            assert!(data > model.total / 8, "{total_mib} MiB, round {round}: only {} MiB", data / MIB);
             model.disk.snapshot = data * 45 / 100;
         }
     }
@@ -153,12 +153,32 @@ fn a_disk_with_room_changes_nothing() {
 fn without_autopurge_writes_go_on_until_the_log_is_near_its_reserve() {
     let snapshots = (1..=9).map(|n| (Zxid(10 * n), 50 * MIB)).collect();
     let logs = (0..=9).map(|n| (Zxid(10 * n + 1), 10 * MIB)).collect();
-    let disk = Disk { snapshot: 50 * MIB, snapshots, logs, ..Model::new(600, 3).disk };
+    let disk = Disk { snapshot: 50 * MIB, snapshots, logs, purges: false, ..Model::new(600, 3).disk };
 
-    let restriction = |free| Disk { free, ..disk.clone() }.outlook(false).restriction;
-    assert_eq!(restriction(3 * disk.reserve), None);
-    assert_eq!(restriction(disk.reserve * 7 / 4), Some(Restriction::Updates));
-    assert_eq!(restriction(disk.reserve), Some(Restriction::AllButDeletes));
+    let restriction = |free| Disk { free, ..disk.clone() }.outlook().restriction;
+    assert_eq!(restriction(3 * disk.reserve()), None);
+    assert_eq!(restriction(disk.reserve() * 7 / 4), Some(Restriction::Updates));
+}
+
+#[test]
+fn without_autopurge_no_snapshot_is_early() {
+    let mut model = Model::new(800, 3);
+    model.disk.purges = false;
+    assert!((0..30).all(|_| model.write(MIB, MIB)) && (0..650).all(|_| model.write(MIB, 0)));
+
+    while model.write(MIB, 0) {}
+    assert_eq!((model.early_snapshots, model.disk.outlook().shortens_history), (0, false));
+}
+
+#[test]
+fn history_is_shortened_only_near_the_end_of_the_room_and_after_a_warning() {
+    let mut model = Model::new(900, 3);
+    assert!((0..60).all(|_| model.write(MIB, MIB)));
+    while !model.disk.outlook().shortens_history {
+        assert!(model.write(MIB, 0));
+    }
+    assert_eq!(model.early_snapshots, 0);
+    assert!(model.disk.free < 450 * MIB, "{} MiB are free", model.disk.free / MIB);
 }
 
 #[test]
@@ -205,14 +225,4 @@ fn a_server_with_one_snapshot_makes_more_while_they_still_fit() {
 
         assert!((0..3000).all(|_| model.write(MIB, 0)), "{room_mib} MiB");
     }
-}
-
-#[test]
-fn the_log_has_a_limit_unless_snapshots_can_always_make_room() {
-    let disk = Disk { snapshot: 100 * MIB, ..Model::new(1000, 3).disk };
-    let limit = |free_mib| Disk { free: free_mib * MIB + disk.floor(), ..disk.clone() }.outlook(true).log_limit;
-
-    assert_eq!(limit(600), None);
-    assert_eq!(limit(130), Some(30 << 20));
-    assert_eq!(limit(80), Some(80 << 20), "other files have taken the room of a snapshot");
 }

@@ -1,19 +1,22 @@
-//! Decides what the free space of one disk allows. This file has no I/O.
+//! Decides what the free space of one disk allows.
 //!
 //! Only a snapshot makes old logs unnecessary, and a purge keeps several snapshots. So a server must stop growing while it
 //! still has room for them, and must make them before the log has taken that room.
 
 use super::shortage::Restriction;
-use zebu_protocol::id::Zxid;
+use crate::id::Zxid;
+use alloc::vec::Vec;
 
 /// The most snapshots that a plan looks ahead.
 const MAX_STEPS: usize = 256;
 
-/// The most that the log may grow between the first early snapshot and the last one.
+/// The limits of what the log may grow between the first early snapshot and the last one.
+const MIN_CUSHION: i64 = 64 << 20;
 const MAX_CUSHION: i64 = 1 << 30;
 
-/// With less room than this beside the snapshots, a server doesn't wait for its next regular purge.
-const MIN_ROOM_WITHOUT_PURGE: i64 = 256 << 20;
+/// The limits of the log's reserve.
+pub const MIN_RESERVE: i64 = 2 << 20;
+const MAX_RESERVE: i64 = 16 << 20;
 
 /// What the disks say about the next snapshot.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -31,18 +34,17 @@ pub enum SnapshotAdvice {
 
 /// A disk with a server's snapshots, its logs or both. All sizes are in bytes.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Disk {
-    pub total: i64,
+pub struct Disk {
     /// Without the records that wait for this disk. The part of a snapshot that is being written counts as free.
     pub free: i64,
-    /// The space that a snapshot never takes.
-    pub reserve: i64,
     /// The size of the next snapshot; 0 if it goes to another disk.
     pub snapshot: i64,
     pub has_logs: bool,
     /// The room for the log of deletes, which are the way out of a shortage; 0 unless this disk has both snapshots and
     /// logs.
     pub deletes: i64,
+    /// Whether the server purges by itself.
+    pub purges: bool,
     /// How many snapshots a purge keeps.
     pub retain: usize,
     /// All snapshots and logs in ascending order, with the space that their removal frees on this disk.
@@ -54,16 +56,15 @@ pub(super) struct Disk {
 
 /// What a disk allows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Outlook {
+pub struct Outlook {
     pub restriction: Option<Restriction>,
     pub advice: SnapshotAdvice,
+    /// Whether the server should purge before that is due.
     pub wants_purge: bool,
+    /// Whether it will soon have to, and so keep less history than its settings ask for.
+    pub shortens_history: bool,
     /// How many bytes may be written before a further restriction is needed.
     pub headroom: i64,
-    /// About how many bytes of new data fit. `None` if the disk is ample, or has only logs.
-    pub growth: Option<u64>,
-    /// How many bytes of log fit, however slowly they come. `None` if snapshots and purges can always make room.
-    pub log_limit: Option<u64>,
 }
 
 /// Some snapshots in a row, each followed by a purge.
@@ -78,7 +79,35 @@ struct Plan {
 impl Disk {
     /// Whether so much is free that the files don't matter.
     pub fn is_ample(&self) -> bool {
-        self.free > self.room_for_snapshots() + MAX_CUSHION
+        self.free > self.room_for_snapshots() + 2 * (self.largest_cushion() + MAX_RESERVE)
+    }
+
+    /// Whether the log has little more than its reserve left.
+    pub(super) fn is_full(&self) -> bool {
+        self.has_logs && self.free < self.floor()
+    }
+
+    pub(super) fn free_bytes(&self) -> u64 {
+        self.free.max(0).unsigned_abs()
+    }
+
+    /// The space that a snapshot never takes. A server that has written much needs more for its writes in flight. The
+    /// size of the disk doesn't count: most of it may belong to other programs.
+    pub fn reserve(&self) -> i64 {
+        (self.own_files() / 64).clamp(MIN_RESERVE, MAX_RESERVE)
+    }
+
+    fn own_files(&self) -> i64 {
+        self.snapshots.iter().chain(&self.logs).map(|(_, bytes)| bytes).sum()
+    }
+
+    /// How much the log may grow while early snapshots are made. Larger snapshots take longer.
+    fn cushion(&self) -> i64 {
+        self.largest_cushion().min((self.free + self.own_files()) / 4)
+    }
+
+    fn largest_cushion(&self) -> i64 {
+        (2 * self.snapshot).clamp(MIN_CUSHION, MAX_CUSHION)
     }
 
     /// The space for the snapshots that a purge keeps, for the next one, and for as much log.
@@ -87,7 +116,7 @@ impl Disk {
     }
 
     /// Whether the snapshots don't fit after which a purge could remove the log.
-    pub fn is_log_stuck(&self) -> bool {
+    pub(super) fn is_log_stuck(&self) -> bool {
         let purged = self.free + self.freed_after(0).0;
         let needed = self.retain.min(MAX_STEPS) as i64 * self.snapshot + self.floor();
         self.has_logs && self.snapshot > 0 && purged < needed && self.best_plan(purged).is_none()
@@ -108,73 +137,74 @@ impl Disk {
     /// How far the log can grow before the next snapshot no longer fits.
     pub fn log_room(&self) -> u64 {
         // If it doesn't fit anyway, nothing is gained by leaving room for it.
-        let above_reserve = self.free - self.reserve;
+        let above_reserve = self.free - self.reserve();
         let room = if above_reserve < self.snapshot { above_reserve } else { above_reserve - self.snapshot };
         if self.has_logs { room.max(0).unsigned_abs() } else { u64::MAX }
     }
 
-    /// Below this, only deletes and sessions are logged. A small snapshot still fits above the reserve.
+    /// Below this, only deletes, sessions and the reserve for small writes are logged. A small snapshot still fits above the reserve.
     fn floor(&self) -> i64 {
-        2 * self.reserve
+        2 * self.reserve()
     }
 
-    /// `purges` says whether the server purges by itself. Otherwise it counts on `zebu purge` for as long as it can.
-    pub fn outlook(&self, purges: bool) -> Outlook {
+    /// What the disk allows. A server that doesn't purge refuses nothing for which `zebu purge` could make room.
+    pub fn outlook(&self) -> Outlook {
         let purged = self.free + self.freed_after(0).0;
         let plan = self.best_plan(purged);
-        let relief = plan.filter(|_| purges);
+        // Early snapshots only take room, unless a purge follows them.
+        let relief = plan.filter(|_| self.purges);
+        let is_urgent = relief.is_some_and(|plan| self.is_urgent(&plan, purged));
 
-        // How far the disk is from each restriction.
-        let reachable = relief.map_or(purged, |plan| purged.max(plan.free));
-        let above_snapshots = reachable - self.snapshot * 5 / 4 - self.floor();
-        // If other files have taken the room of a snapshot, refusing small updates would not bring it back.
-        let has_lost_room = self.free < self.snapshot * 7 / 8 + self.reserve;
-        let above_growth = reachable - self.room_for_growth();
-        let margins = [
-            (if has_lost_room { Restriction::LargeUpdates } else { Restriction::Updates }, above_snapshots),
-            (Restriction::AllWrites, self.free - self.reserve / 2),
-            (Restriction::AllButDeletes, (reachable - self.deletes).min(self.free) - self.floor() + self.reserve / 2),
-            (Restriction::Updates, reachable - self.floor() - self.deletes),
-            (Restriction::Updates, self.free - self.floor()),
-            (Restriction::Updates, relief.map_or(i64::MAX, |plan| plan.lowest - self.floor())),
-            (Restriction::LargeUpdates, purged - self.snapshot - self.floor()),
-            (Restriction::Growth, above_growth),
-        ];
-        let margins = margins.into_iter().filter(|(kind, _)| self.has_logs || *kind == Restriction::Growth);
-
-        let cushion = (self.total / 4).min(MAX_CUSHION);
-        let is_urgent = |plan: &Plan| {
-            // A cushion that no purge can restore would cause one snapshot after the other.
-            let attainable = (plan.free - self.room_for_growth()).max(0) / 2;
-            plan.lowest < self.floor() + cushion || purged < self.room_for_growth() + cushion.min(attainable)
-        };
-        let purge_below = self.room_for_growth() + self.snapshot + cushion.max(MIN_ROOM_WITHOUT_PURGE);
-        let advice = match plan {
-            _ if self.snapshot > 0 && self.free - self.snapshot < self.reserve => SnapshotAdvice::NoRoom,
-            Some(plan) if is_urgent(&plan) => SnapshotAdvice::Now,
-            None if self.would_snapshot_harm(purged) => SnapshotAdvice::Later,
-            Some(_) | None => SnapshotAdvice::WhenDue,
+        let advice = if self.snapshot > 0 && self.free - self.snapshot < self.reserve() {
+            SnapshotAdvice::NoRoom
+        } else if is_urgent {
+            SnapshotAdvice::Now
+        } else if plan.is_none() && self.would_snapshot_harm(purged) {
+            SnapshotAdvice::Later
+        } else {
+            SnapshotAdvice::WhenDue
         };
 
+        let purge_below = self.room_for_growth() + self.snapshot + self.cushion();
+        let wants_purge = self.purges && purged > self.free && (self.free < purge_below || is_urgent);
+        let is_near = self.purges && self.free < purge_below + self.cushion();
+        let margins = self.margins(purged, relief);
         Outlook {
-            restriction: margins.clone().filter(|(_, margin)| *margin < 0).map(|(kind, _)| kind).max(),
+            restriction: margins.iter().filter(|(_, margin)| *margin < 0).map(|(kind, _)| *kind).max(),
             advice,
-            wants_purge: purged > self.free && (self.free < purge_below || plan.is_some_and(|plan| is_urgent(&plan))),
-            headroom: margins.map(|(_, margin)| margin).filter(|margin| *margin >= 0).min().unwrap_or(0),
-            // Each new byte is logged, and needs room in one and a half snapshots.
-            growth: (self.snapshot > 0 && !self.is_ample()).then_some(above_growth.max(0).unsigned_abs() * 2 / 5),
-            log_limit: self.log_limit(purges, purged),
+            wants_purge,
+            shortens_history: is_near || is_urgent,
+            headroom: margins.iter().map(|(_, margin)| *margin).filter(|margin| *margin >= 0).min().unwrap_or(0),
         }
     }
 
-    fn log_limit(&self, purges: bool, purged: i64) -> Option<u64> {
-        let files: i64 = self.snapshots.iter().chain(&self.logs).map(|(_, bytes)| bytes).sum();
-        let can_make_room = purges && self.free + files > self.room_for_snapshots();
+    /// How far the disk is from each restriction.
+    fn margins(&self, purged: i64, relief: Option<Plan>) -> Vec<(Restriction, i64)> {
+        let reachable = relief.map_or(purged, |plan| purged.max(plan.free));
+        let mut margins = Vec::from([(Restriction::Growth, reachable - self.room_for_growth())]);
+        if !self.has_logs {
+            return margins;
+        }
 
-        // If no snapshot fits any more, large updates are refused already, and small ones may use the rest.
-        let (beside_snapshot, rest) = (purged - self.snapshot - self.floor(), self.free - self.floor());
-        let room = if beside_snapshot < 0 { rest } else { beside_snapshot.min(rest) };
-        (self.has_logs && !can_make_room && !self.is_ample()).then_some(room.max(0).unsigned_abs())
+        // If other files have taken the room of a snapshot, refusing small updates would not bring it back.
+        let has_lost_room = self.free < self.snapshot * 7 / 8 + self.reserve();
+        let for_snapshots = if has_lost_room { Restriction::LargeUpdates } else { Restriction::Updates };
+        margins.extend([
+            (Restriction::LargeUpdates, purged - self.snapshot - self.floor()),
+            (for_snapshots, reachable - self.snapshot * 5 / 4 - self.floor()),
+            (Restriction::Updates, reachable - self.deletes - self.floor()),
+            (Restriction::Updates, self.free - self.floor()),
+        ]);
+        if let Some(plan) = relief {
+            margins.push((Restriction::Updates, plan.lowest - self.floor()));
+        }
+        margins
+    }
+
+    fn is_urgent(&self, plan: &Plan, purged: i64) -> bool {
+        // A cushion that no purge can restore would cause one snapshot after the other.
+        let attainable = (plan.free - self.room_for_growth()).max(0) / 2;
+        plan.lowest < self.floor() + self.cushion() || purged < self.room_for_growth() + self.cushion().min(attainable)
     }
 
     /// The plan that ends with the most free space, among those that are worthwhile and leave the reserve alone.
@@ -183,7 +213,7 @@ impl Disk {
         for step in 1..=self.retain.min(MAX_STEPS) + 1 {
             let written = step as i64 * self.snapshot;
             lowest = lowest.min(self.free + self.freed_after(step - 1).0 - written);
-            if self.snapshot > 0 && lowest < self.reserve {
+            if self.snapshot > 0 && lowest < self.reserve() {
                 break;
             }
 
@@ -197,7 +227,7 @@ impl Disk {
     }
 
     fn is_worthwhile(&self, plan: &Plan, purged: i64) -> bool {
-        let least_gain = self.reserve.max(self.snapshot / 8);
+        let least_gain = self.reserve().max(self.snapshot / 8);
         // A server with few snapshots gains nothing at first. But its log would grow until they no longer fit.
         let stale_logs = plan.freed_logs - self.freed_after(0).1;
         let is_last_chance = plan.lowest < self.floor() + self.snapshot / 4;
@@ -208,7 +238,7 @@ impl Disk {
 
     fn would_snapshot_harm(&self, purged: i64) -> bool {
         let after = self.free + self.freed_after(1).0 - self.snapshot;
-        self.has_logs && after < self.room_for_growth() && after < purged - self.reserve / 2
+        self.has_logs && after < self.room_for_growth() && after < purged - self.reserve() / 2
     }
 
     /// What purges free up to the one after this many new snapshots: in all, and of that in logs.

@@ -3,13 +3,14 @@
 //! A smaller tree needs less free space, so each delete would let more updates into the log. After a slow cleanup, the
 //! snapshots that free the log would fit no better than before. So the room that it makes is kept until it ends.
 
-use std::time::{Duration, Instant};
+use crate::time::Instant;
+use core::time::Duration;
 
 /// A cleanup goes on as long as the data shrinks by a hundredth within this time.
 const STEP_TIME: Duration = Duration::from_secs(10);
 
 /// The size of the data over time.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Cleanup {
     /// The size from which the next step counts, and when the data had it.
     mark: Option<(u64, Instant)>,
@@ -19,7 +20,7 @@ pub(super) struct Cleanup {
 impl Cleanup {
     /// Whether a cleanup goes on that began while the disk was short.
     pub fn goes_on(&mut self, is_short: bool, data: u64, now: Instant) -> bool {
-        self.mark.take_if(|(_, at)| now - *at > STEP_TIME);
+        self.mark.take_if(|(_, at)| now.since(*at) > STEP_TIME);
         match self.mark {
             Some((size, _)) if data < size - size / 100 => {
                 self.mark = Some((data, now));
@@ -39,7 +40,7 @@ mod tests {
 
     #[test]
     fn it_begins_in_a_shortage_and_ends_when_the_data_stops_shrinking() {
-        let (mut cleanup, start) = (Cleanup::default(), Instant::now());
+        let (mut cleanup, start) = (Cleanup::default(), Instant::ZERO);
         for (second, is_short, data, goes_on, what) in [
             (0, false, 2000, false, "there is room"),
             (1, false, 1000, false, "routine deletes"),

@@ -1,0 +1,75 @@
+//! Refuses the writes for which the ensemble has no room.
+//!
+//! Each server refuses those of its own clients, so a client that tries again and again doesn't fill the log. The leader
+//! also checks what is forwarded to it, which matters for the clients of Apache's servers.
+
+use super::read_store::ReadStore;
+use super::service::Service;
+use crate::space::Room;
+use crate::space::admission::{self, Reserve, Rule, Source, Verdict};
+use crate::wire::op::OpCode;
+use crate::zab::Peer;
+use bytes::Bytes;
+
+/// The refusals of one server.
+#[derive(Clone, Debug, Default)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
+pub(super) struct Refusals {
+    /// Exists from the first write of a refusal to its end.
+    reserve: Option<Reserve>,
+    #[cfg_attr(feature = "checkpoint", serde(skip))]
+    counts: RefusedWrites,
+}
+
+/// The writes that a server has refused for a lack of disk or memory.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RefusedWrites {
+    /// All of them.
+    pub count: u64,
+    /// Those whose connection was closed, because the reserve for locks is used up.
+    pub disconnected: u64,
+    /// The size of the last one whose copies exceeded the free memory.
+    pub too_large_bytes: Option<usize>,
+}
+
+impl Service {
+    /// Decides about a write.
+    pub(super) fn admit(
+        &mut self,
+        peer: &Peer,
+        store: &impl ReadStore,
+        op: OpCode,
+        body: &Bytes,
+        source: Source,
+    ) -> Verdict {
+        let Refusals { reserve, counts } = &mut self.refusals;
+        if peer.room().is_some_and(|room| admission::is_too_large(body.len(), room)) {
+            counts.count += 1;
+            counts.too_large_bytes = Some(body.len());
+            return Verdict::DoesNotFit;
+        }
+        let Some(refusal) = peer.refusal() else { return Verdict::Admit };
+
+        let room: Room = peer.room().copied().unwrap_or_default();
+        let verdict = store.read(|state| {
+            let rule = Rule { restriction: refusal.restriction, tree: &state.tree, room: &room };
+            reserve.get_or_insert_with(|| Reserve::new(&state.tree)).admit(&rule, op, body, source)
+        });
+        counts.count += u64::from(verdict != Verdict::Admit);
+        counts.disconnected += u64::from(verdict == Verdict::TryLater);
+        verdict
+    }
+
+    /// The next refusal gets a full reserve.
+    pub(super) fn renew_reserve(&mut self, peer: &Peer) {
+        // An election brings no room, so only a server that serves can tell that the refusal has ended.
+        if self.refusals.reserve.is_some() && self.serving.is_some() && peer.refusal().is_none() {
+            self.refusals.reserve = None;
+        }
+    }
+
+    pub(super) fn take_refused_writes(&mut self) -> RefusedWrites {
+        core::mem::take(&mut self.refusals.counts)
+    }
+}

@@ -1,0 +1,259 @@
+//! Decides about each write while the ensemble refuses growth.
+//!
+//! Applications can't live through a refusal without their locks, latches and registrations. So small writes go on from
+//! a reserve. It has three parts, so that a client that writes without end uses up only its own kind.
+
+use super::{Restriction, Room};
+use crate::tree::Tree;
+use crate::wire::client::Request;
+use crate::wire::op::{CreateMode, OpCode};
+use crate::wire::record::Acl;
+use bytes::Bytes;
+
+/// A write with at most this many bytes of path, data and ACL is small.
+const MAX_SMALL_BYTES: usize = 4 << 10;
+
+/// The longest path of an empty znode that counts as the parent of a lock.
+const MAX_PARENT_PATH_BYTES: usize = 256;
+
+/// About the bytes that a write takes besides its path, data and ACL.
+const WRITE_OVERHEAD_BYTES: usize = 128;
+
+/// Each part of the reserve is this fraction of the data, and at least so large.
+const RESERVE_PARTS: u64 = 64;
+const MIN_PART_BYTES: u64 = 256 << 10;
+
+/// The part for ephemeral znodes and containers counts each with this size, and takes at least so many.
+const EPHEMERAL_BYTES: u64 = 1 << 10;
+const MIN_EPHEMERALS: usize = 1000;
+
+/// Smaller writes always fit into the memory. The default of `jute.maxbuffer` allows no others.
+const HUGE_BYTES: usize = 2 << 20;
+
+/// How often a write is copied on its way to the tree, the log and the learners, and room for two that arrive meanwhile.
+const COPIES: u64 = 6;
+
+/// What becomes of a write.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    Admit,
+    /// It has data that doesn't fit. The error is `BadArguments`.
+    DoesNotFit,
+    /// It is part of a lock or the like, and the reserve is used up. The client loses its connection, which is the only
+    /// error that recipes recover from by themselves.
+    TryLater,
+}
+
+/// Where a write comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Source {
+    OwnClient,
+    Learner,
+}
+
+/// Whether the copies of a write with this many bytes exceed the free memory.
+pub(crate) fn is_too_large(bytes: usize, room: &Room) -> bool {
+    bytes >= HUGE_BYTES && bytes as u64 * COPIES > room.free_memory
+}
+
+/// What small writes may still take during this refusal.
+#[derive(Clone, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
+pub(crate) struct Reserve {
+    /// Bytes for persistent znodes with data, and for updates.
+    data: u64,
+    /// Bytes for empty znodes and ACLs.
+    parents: u64,
+    /// The ephemeral znodes and containers when the refusal began, and how many more there may be.
+    ephemerals_before: usize,
+    more_ephemerals: usize,
+    /// Bytes of log for all but deletes, once updates are refused too. The rest is for the deletes that end the shortage.
+    log: Option<u64>,
+}
+
+/// What a write takes from the reserve.
+#[derive(Debug, Default)]
+struct Claim {
+    data: usize,
+    parents: usize,
+    ephemerals: usize,
+    /// It needs more than the reserve is for.
+    is_large: bool,
+    /// It deletes a znode.
+    frees: bool,
+}
+
+impl Reserve {
+    pub(crate) fn new(tree: &Tree) -> Reserve {
+        let part = MIN_PART_BYTES.max(tree.snapshot_size() / RESERVE_PARTS);
+        Reserve {
+            data: part,
+            parents: part,
+            ephemerals_before: count_ephemerals(tree),
+            more_ephemerals: MIN_EPHEMERALS.max(usize::try_from(part / EPHEMERAL_BYTES).unwrap_or(usize::MAX)),
+            log: None,
+        }
+    }
+
+    /// Decides about a write, and takes from the reserve what it needs.
+    pub(crate) fn admit(&mut self, rule: &Rule<'_>, op: OpCode, body: &Bytes, source: Source) -> Verdict {
+        // The leader has an error for a request that can't be decoded.
+        let Ok(request) = Request::decode(op, body.clone()) else { return Verdict::Admit };
+        if matches!(request, Request::CloseSession | Request::Reconfig { .. }) {
+            return Verdict::Admit;
+        }
+
+        let mut claim = Claim::default();
+        rule.add_claim(&request, &mut claim);
+        let is_closed = rule.restriction == Restriction::AllButDeletes;
+        if claim.is_large || claim.data as u64 > self.data || (is_closed && claim.data > 0) {
+            return Verdict::DoesNotFit;
+        }
+        if claim.parents as u64 > self.parents {
+            return Verdict::DoesNotFit;
+        }
+        if is_closed && claim.parents + claim.ephemerals > 0 {
+            return Verdict::TryLater;
+        }
+        if claim.ephemerals > 0 && count_ephemerals(rule.tree) + claim.ephemerals > self.max_ephemerals(source) {
+            return Verdict::TryLater;
+        }
+        if !claim.frees && !self.take_log(rule, body.len()) {
+            return if claim.data > 0 { Verdict::DoesNotFit } else { Verdict::TryLater };
+        }
+
+        self.data -= claim.data as u64;
+        self.parents -= claim.parents as u64;
+        Verdict::Admit
+    }
+
+    fn max_ephemerals(&self, source: Source) -> usize {
+        match source {
+            Source::OwnClient => self.ephemerals_before + self.more_ephemerals,
+            // The leader has to log what it refuses for a learner. So a learner should reach its own limit first.
+            Source::Learner => self.ephemerals_before + 2 * self.more_ephemerals,
+        }
+    }
+
+    /// Whether the log has room for a request of this size.
+    fn take_log(&mut self, rule: &Rule<'_>, bytes: usize) -> bool {
+        if rule.restriction < Restriction::Updates {
+            self.log = None;
+            return true;
+        }
+
+        let left = self.log.get_or_insert(MIN_PART_BYTES.max(rule.room.free_for_log / 2));
+        let Some(rest) = left.checked_sub((bytes + WRITE_OVERHEAD_BYTES) as u64) else { return false };
+        *left = rest;
+        true
+    }
+}
+
+fn count_ephemerals(tree: &Tree) -> usize {
+    let of_sessions: usize = tree.ephemerals().values().map(|paths| paths.len()).sum();
+    of_sessions + tree.count_containers_ttl()
+}
+
+/// What a write is judged by.
+pub(crate) struct Rule<'a> {
+    pub(crate) restriction: Restriction,
+    pub(crate) tree: &'a Tree,
+    pub(crate) room: &'a Room,
+}
+
+impl Rule<'_> {
+    fn add_claim(&self, request: &Request, claim: &mut Claim) {
+        match request {
+            Request::Create { op, path, data, acl, flags } => {
+                let is_container = *op == OpCode::CreateContainer;
+                self.claim_create(path, length(data), acl, *flags, is_container, claim);
+            }
+            Request::CreateTtl { path, data, acl, flags, .. } => {
+                self.claim_create(path, length(data), acl, *flags, false, claim);
+            }
+            Request::SetData { path, data, .. } => self.claim_update(path, length(data), claim),
+            Request::SetAcl { path, acl, .. } => self.claim_set_acl(path, acl, claim),
+            Request::Delete { path, .. } => claim.frees |= self.tree.exists(path),
+            Request::Multi { ops } => {
+                for op in ops {
+                    self.add_claim(op, claim);
+                }
+                claim.is_large |= claim.data > MAX_SMALL_BYTES + WRITE_OVERHEAD_BYTES;
+            }
+            // No other request stores anything.
+            _ => {}
+        }
+    }
+
+    fn claim_create(&self, path: &str, data: usize, acl: &[Acl], flags: i32, is_container: bool, claim: &mut Claim) {
+        let mode = CreateMode::from_flags(flags);
+        let is_sequential = mode.is_some_and(CreateMode::is_sequential);
+        let bytes = path.len() + data + self.bytes_of_new(acl);
+
+        // Applications create their parents at each start, and expect the error that they exist. But the znode may be
+        // deleted just before, so the create must fit into its place.
+        if !is_sequential && let Some(existing) = self.tree.get(path) {
+            let fits = data <= existing.data_len() && self.bytes_of_new(acl) == 0;
+            claim.is_large |= bytes > MAX_SMALL_BYTES && !(fits && self.restriction == Restriction::Growth);
+            return;
+        }
+
+        if bytes > MAX_SMALL_BYTES {
+            claim.is_large = true;
+        } else if is_container || mode.is_some_and(CreateMode::is_ephemeral) {
+            claim.ephemerals += 1;
+        } else if data == 0 && !is_sequential && path.len() <= MAX_PARENT_PATH_BYTES {
+            claim.parents += bytes + WRITE_OVERHEAD_BYTES;
+        } else {
+            claim.data += bytes + WRITE_OVERHEAD_BYTES;
+        }
+    }
+
+    fn claim_update(&self, path: &str, new: usize, claim: &mut Claim) {
+        let node = self.tree.get(path);
+        let old = node.map_or(0, |node| node.data_len());
+        if self.restriction.allows_update(old, new) {
+            return;
+        }
+
+        if new > MAX_SMALL_BYTES {
+            claim.is_large = true;
+        } else if node.is_none_or(|node| node.stat().ephemeral_owner == 0) {
+            // The number of ephemeral znodes is limited, and so their small updates are.
+            claim.data += new + WRITE_OVERHEAD_BYTES;
+        }
+    }
+
+    /// An operator may need another ACL to delete znodes, or to lock a client out.
+    fn claim_set_acl(&self, path: &str, acl: &[Acl], claim: &mut Claim) {
+        let bytes = self.bytes_of_new(acl);
+        if bytes > MAX_SMALL_BYTES {
+            claim.is_large = true;
+        } else if bytes > 0 || self.restriction > Restriction::Growth {
+            claim.parents += path.len() + bytes + WRITE_OVERHEAD_BYTES;
+        }
+    }
+
+    /// The tree stores each ACL once.
+    fn bytes_of_new(&self, acl: &[Acl]) -> usize {
+        if self.tree.acls().find(acl).is_some() {
+            return 0;
+        }
+        acl.iter().map(|entry| WRITE_OVERHEAD_BYTES / 2 + entry.id.id.len()).sum()
+    }
+}
+
+impl Restriction {
+    /// Whether data of `old` bytes may be replaced by `new` bytes without the reserve.
+    pub(super) fn allows_update(self, old: usize, new: usize) -> bool {
+        match self {
+            Restriction::Growth => new <= old,
+            Restriction::LargeUpdates => new <= old && new <= MAX_SMALL_BYTES,
+            Restriction::Updates | Restriction::AllButDeletes => new < old && new <= MAX_SMALL_BYTES,
+        }
+    }
+}
+
+fn length(data: &Option<Bytes>) -> usize {
+    data.as_ref().map_or(0, Bytes::len)
+}

@@ -1,0 +1,117 @@
+//! Turns what a driver has measured into the room of its server, and into advice about snapshots and purges.
+
+use super::cleanup::Cleanup;
+use super::disk::{Disk, Outlook, SnapshotAdvice};
+use super::memory::MemoryWatch;
+use super::{DataSize, Resource, Restriction, Room};
+use crate::time::Instant;
+use alloc::vec::Vec;
+
+/// A server's disks and memory at one moment. All sizes are in bytes.
+#[derive(Clone, Copy, Debug)]
+pub struct Measurement<'a> {
+    /// The disk of the snapshots, and then that of the log if it is another one. Empty if they can't be measured.
+    pub disks: &'a [Disk],
+    pub compresses_snapshots: bool,
+    pub resident: u64,
+    pub memory_limit: u64,
+    pub data: DataSize,
+    /// Otherwise the tree may be incomplete.
+    pub is_serving: bool,
+}
+
+/// What follows from a measurement.
+#[derive(Clone, Copy, Debug)]
+pub struct Plan {
+    pub room: Room,
+    pub advice: SnapshotAdvice,
+    /// Whether a purge should run before it is due.
+    pub wants_purge: bool,
+    /// How many bytes may be written before the disks, or the memory, have to be measured again.
+    pub disk_headroom: u64,
+    pub memory_headroom: u64,
+}
+
+/// Remembers what earlier measurements have shown.
+#[derive(Clone, Debug, Default)]
+pub struct Planner {
+    memory: MemoryWatch,
+    cleanup: Cleanup,
+    last_disk_restriction: Option<Restriction>,
+}
+
+impl Planner {
+    pub fn plan(&mut self, measured: &Measurement<'_>, now: Instant) -> Plan {
+        let Measurement { disks, resident, memory_limit, data, is_serving, .. } = *measured;
+        let outlooks: Vec<Outlook> = disks.iter().map(Disk::outlook).collect();
+        let memory = self.memory.outlook(resident, memory_limit, is_serving.then(|| data.in_memory()));
+
+        let full = if memory.is_full {
+            Some(Resource::Memory)
+        } else if disks.iter().any(Disk::is_full) {
+            Some(Resource::Disk)
+        } else {
+            None
+        };
+        let room = Room {
+            disk: self.disk_restriction(measured, &outlooks, now),
+            memory: memory.restriction,
+            full,
+            data,
+            free_for_log: disks.last().map_or(u64::MAX, Disk::free_bytes),
+            free_for_data: free_for_data(measured),
+            free_memory: memory_limit.saturating_sub(resident),
+            wants_transaction: false,
+        };
+
+        Plan {
+            room,
+            advice: if is_serving { advice(&outlooks) } else { SnapshotAdvice::WhenDue },
+            wants_purge: outlooks.iter().any(|outlook| outlook.wants_purge),
+            disk_headroom: outlooks.iter().map(|outlook| outlook.headroom.unsigned_abs()).min().unwrap_or(u64::MAX),
+            memory_headroom: memory.headroom,
+        }
+    }
+
+    /// Says that the memory which the start has freed is given back. Until then, a high resident memory only counts if it
+    /// grows.
+    pub fn settle(&mut self) {
+        self.memory.settle();
+    }
+
+    fn disk_restriction(
+        &mut self,
+        measured: &Measurement<'_>,
+        outlooks: &[Outlook],
+        now: Instant,
+    ) -> Option<Restriction> {
+        let mut restriction = outlooks.iter().filter_map(|outlook| outlook.restriction).max();
+        let is_cleanup = self.cleanup.goes_on(restriction.is_some(), measured.data.bytes, now);
+
+        // Writes that go on too soon could take the room of the snapshots that end the shortage.
+        if outlooks.iter().any(|outlook| outlook.advice == SnapshotAdvice::Now) {
+            restriction = restriction.max(self.last_disk_restriction);
+        }
+        if is_cleanup && measured.disks.iter().any(Disk::is_log_stuck) {
+            restriction = restriction.max(Some(Restriction::LargeUpdates));
+        }
+
+        self.last_disk_restriction = restriction;
+        restriction
+    }
+}
+
+/// What the disks together say about the next snapshot.
+fn advice(outlooks: &[Outlook]) -> SnapshotAdvice {
+    let is_given = |advice: &SnapshotAdvice| outlooks.iter().any(|outlook| outlook.advice == *advice);
+    let by_rank = [SnapshotAdvice::NoRoom, SnapshotAdvice::Later, SnapshotAdvice::Now];
+    by_rank.into_iter().find(is_given).unwrap_or_default()
+}
+
+fn free_for_data(measured: &Measurement<'_>) -> u64 {
+    // Nobody knows how well data compresses that has not arrived yet.
+    if measured.compresses_snapshots {
+        return u64::MAX;
+    }
+    measured.disks.first().map_or(u64::MAX, Disk::free_bytes)
+}

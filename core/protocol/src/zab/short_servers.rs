@@ -1,0 +1,272 @@
+//! A server that is short of disk or memory is one failed server.
+//!
+//! * A learner reports its shortage. The leader refuses only those writes for which no quorum has room, and tells its
+//!   learners, so that they refuse the same without a transaction.
+//! * While nothing is refused, a short leader hands over, and a short learner follows until it is full. Then it steps
+//!   aside.
+//! * A server that has no room for a leader's data stays out, unless that leader needs it for its quorum.
+//!
+//! Safety depends on none of this. To the other servers it looks like a server that is slow or has lost its link.
+
+use crate::collections::{BTreeMap, BTreeSet};
+use crate::id::{ConnId, ServerId, Zxid};
+use crate::input::Input;
+use crate::protocol_event::{PhaseName, StandDown};
+use crate::space::{Resource, Room, Shortage};
+use crate::time::Instant;
+use crate::wire::peer::{PeerMsg, SHORTAGE};
+use crate::zab::{Peer, Role, StepContext};
+use alloc::vec::Vec;
+use core::time::Duration;
+
+/// How long a short leader waits for the reports of its followers. Drivers measure at least twice in this time.
+const REPORT_WAIT: Duration = Duration::from_secs(1);
+
+/// How long a learner with a full disk waits for its leader to say that the others have no room either.
+const ANSWER_WAIT: Duration = Duration::from_millis(200);
+
+/// How long a short server leaves an election to the others.
+const HEAD_START: Duration = Duration::from_secs(1);
+
+/// A leader that is elected again after it has handed over stays for so long. The others may not reach each other.
+const HANDOVER_INTERVAL: Duration = Duration::from_secs(30);
+
+/// What a server knows about its own room and that of the others.
+#[derive(Clone, Debug, Default)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
+pub(super) struct Shortages {
+    /// `None` if the driver doesn't measure.
+    room: Option<Room>,
+    /// The last shortage that was received and sent on each quorum connection, unless it has ended.
+    received: BTreeMap<ConnId, Shortage>,
+    sent: BTreeMap<ConnId, Shortage>,
+    /// The shortage because of which the ensemble refuses writes.
+    refusal: Option<Shortage>,
+    /// Since when this server has been short in its present role, while the ensemble refuses nothing.
+    outvoted_since: Option<Instant>,
+    handed_over_at: Option<Instant>,
+    /// What it has stepped aside for, until it serves again.
+    pub(super) aside: Option<Resource>,
+}
+
+impl Peer {
+    /// What the driver has last said about this server's disk and memory.
+    pub fn room(&self) -> Option<&Room> {
+        self.shortages.room.as_ref()
+    }
+
+    /// The shortage because of which the ensemble refuses writes. It may be another server's.
+    pub fn refusal(&self) -> Option<Shortage> {
+        self.shortages.refusal
+    }
+
+    /// What this server lacks, if it has stepped aside and leaves the service to the others.
+    pub fn stepped_aside(&self) -> Option<Resource> {
+        self.shortages.aside
+    }
+
+    pub(crate) fn set_room(&mut self, room: Room) {
+        self.shortages.room = Some(room);
+    }
+
+    /// Whether the driver has asked for a transaction since the last call.
+    pub(crate) fn take_wish_for_transaction(&mut self) -> bool {
+        self.shortages.room.as_mut().is_some_and(|room| core::mem::take(&mut room.wants_transaction))
+    }
+
+    fn own_shortage(&self) -> Option<Shortage> {
+        let (restriction, resource) = self.room()?.shortage()?;
+        Some(Shortage { restriction, resource, server: self.state.config.id })
+    }
+
+    /// Handles an input that is about room. Returns whether nothing more is to be done with it.
+    pub(super) fn intercept_for_room(&mut self, input: &Input, cx: &mut StepContext<'_>) -> bool {
+        match input {
+            Input::Packet { conn, msg: PeerMsg::Unknown { kind: SHORTAGE, zxid } } => {
+                self.on_shortage(*conn, *zxid);
+                true
+            }
+            Input::Packet { msg: PeerMsg::Proposal { .. } | PeerMsg::Inform { .. }, .. } => {
+                let Some(resource) = self.is_overrun(cx.now.mono) else { return false };
+                self.step_aside(resource, cx);
+                true
+            }
+            _ => false,
+        }
+    }
+
+    fn on_shortage(&mut self, conn: ConnId, code: Zxid) {
+        match Shortage::decode(code) {
+            Some(shortage) => self.shortages.received.insert(conn, shortage),
+            None => self.shortages.received.remove(&conn),
+        };
+    }
+
+    /// What this learner lacks for the next transaction, if the ensemble goes on without it.
+    fn is_overrun(&self, now: Instant) -> Option<Resource> {
+        let since = self.shortages.outvoted_since?;
+        let resource = self.room()?.full?;
+        let Role::Learning(learner) = &self.role else { return None };
+
+        let must_leave = match resource {
+            // The system would end the process.
+            Resource::Memory => true,
+            // Suppose that another program fills the disks of two followers at once. The leader needs one of them, and
+            // will say so in a moment. Apache's leader can't say that. Writes to a full disk only wait.
+            Resource::Disk => self.is_known_as_zebu(learner.leader()) && now.since(since) >= ANSWER_WAIT,
+        };
+        must_leave.then_some(resource)
+    }
+
+    /// Brings the refusal up to date, tells the others, and hands over if that is due. To be called after each input.
+    pub(super) fn review_shortages(&mut self, cx: &mut StepContext<'_>) {
+        let own = self.own_shortage();
+        let Shortages { received, sent, refusal, outvoted_since, .. } = &self.shortages;
+        if own.is_none() && received.is_empty() && sent.is_empty() && refusal.is_none() && outvoted_since.is_none() {
+            return;
+        }
+
+        let open = self.quorum_connections();
+        self.shortages.received.retain(|conn, _| open.contains_key(conn));
+        self.shortages.sent.retain(|conn, _| open.contains_key(conn));
+
+        let (refusal, news) = match &self.role {
+            Role::Leading(_) => {
+                let refusal = self.shortage_of_best_quorum(own, &open);
+                (refusal, refusal)
+            }
+            Role::Learning(_) => (self.shortages.received.values().next().copied(), own),
+            Role::Looking(_) => (None, None),
+        };
+        self.shortages.refusal = refusal;
+        self.send_shortage(news, &open, cx);
+
+        if own.is_some() && refusal.is_none() && self.is_established() {
+            self.shortages.outvoted_since.get_or_insert(cx.now.mono);
+        } else {
+            self.shortages.outvoted_since = None;
+        }
+        if let Some(own) = own
+            && self.is_handover_due(cx.now.mono)
+        {
+            self.shortages.handed_over_at = Some(cx.now.mono);
+            self.step_aside(own.resource, cx);
+        }
+    }
+
+    fn quorum_connections(&self) -> BTreeMap<ConnId, ServerId> {
+        match &self.role {
+            Role::Leading(leader) => leader.learner_connections().collect(),
+            Role::Learning(learner) => learner.connection().map(|conn| (conn, learner.leader())).into_iter().collect(),
+            Role::Looking(_) => BTreeMap::new(),
+        }
+    }
+
+    /// The worst shortage in the quorum that has the most room. A server that reports nothing counts as having room.
+    fn shortage_of_best_quorum(&self, own: Option<Shortage>, open: &BTreeMap<ConnId, ServerId>) -> Option<Shortage> {
+        let Role::Leading(leader) = &self.role else { return None };
+        let in_sync = leader.followers_in_sync();
+
+        let mut voters = Vec::from([(own, self.state.config.id)]);
+        for (conn, server) in open.iter().filter(|(_, server)| in_sync.contains(server)) {
+            voters.push((self.shortages.received.get(conn).copied(), *server));
+        }
+        crate::collections::order::sort_by(&mut voters, Ord::cmp);
+
+        let mut quorum = BTreeSet::new();
+        for (shortage, server) in &voters {
+            quorum.insert(*server);
+            if self.state.members.has_quorum(&quorum) {
+                return *shortage;
+            }
+        }
+        // There is no quorum at all. Any of these servers may be needed for the next one.
+        voters.last()?.0
+    }
+
+    fn send_shortage(&mut self, news: Option<Shortage>, open: &BTreeMap<ConnId, ServerId>, cx: &mut StepContext<'_>) {
+        for (conn, server) in open {
+            if self.shortages.sent.get(conn).copied() == news || !self.takes_shortages(*server) {
+                continue;
+            }
+            match news {
+                Some(shortage) => self.shortages.sent.insert(*conn, shortage),
+                None => self.shortages.sent.remove(conn),
+            };
+            cx.send(*conn, Shortage::packet(news));
+        }
+    }
+
+    /// Whether `server` knows the packet, and its handshake with this server is far enough.
+    fn takes_shortages(&self, server: ServerId) -> bool {
+        let is_ready = match &self.role {
+            Role::Leading(leader) => leader.synced_learners().any(|learner| learner == server),
+            // The leader must have the report before it counts this server for a quorum.
+            Role::Learning(_) => matches!(self.phase(), PhaseName::Synchronization | PhaseName::Broadcast),
+            Role::Looking(_) => false,
+        };
+        is_ready && self.is_known_as_zebu(server)
+    }
+
+    fn is_handover_due(&self, now: Instant) -> bool {
+        let Some(since) = self.shortages.outvoted_since else { return false };
+        if !matches!(self.role, Role::Leading(_)) || !self.state.can_be_replaced() {
+            return false;
+        }
+        if self.room().is_some_and(|room| room.full == Some(Resource::Memory)) {
+            return true;
+        }
+
+        // Servers of the same size get short together. An election would then only disturb the clients.
+        let has_waited = now.since(since) >= REPORT_WAIT;
+        has_waited && self.shortages.handed_over_at.is_none_or(|at| now.since(at) >= HANDOVER_INTERVAL)
+    }
+
+    fn step_aside(&mut self, resource: Resource, cx: &mut StepContext<'_>) {
+        self.shortages.aside = Some(resource);
+        self.shortages.outvoted_since = None;
+        // `StandDown` can't grow. This is its reason for a server that can store nothing more.
+        self.stand_down(StandDown::DiskHangs, cx);
+    }
+
+    /// Until when this server, whose role ends, leaves the election to the others.
+    ///
+    /// With the longest history or the highest id it would win, and have to hand over again.
+    pub(super) fn head_start_for_others(&self, now: Instant) -> Option<Instant> {
+        if self.own_shortage().is_none() || self.refusal().is_some() {
+            return None;
+        }
+
+        let mut others = self.state.members.voters();
+        others.remove(&self.state.config.id);
+        if let Some(leader) = self.leader().filter(|_| self.shortages.aside.is_none()) {
+            // That leader has probably failed.
+            others.remove(&leader);
+        }
+        self.state.members.has_quorum(&others).then_some(now + HEAD_START)
+    }
+
+    /// Whether this server has no room to follow `leader`, whose `supporters` are a quorum without it.
+    pub(super) fn stays_aside(&mut self, leader: ServerId, supporters: &BTreeSet<ServerId>) -> bool {
+        let me = self.state.config.id;
+        let Some(lacking) = self.lacks_room_to_follow(leader) else { return false };
+
+        let others = supporters.iter().copied().filter(|server| *server != me).collect();
+        if leader == me || !self.state.members.has_quorum(&others) {
+            return false;
+        }
+        self.shortages.aside = Some(lacking);
+        true
+    }
+
+    fn lacks_room_to_follow(&self, leader: ServerId) -> Option<Resource> {
+        let room = self.room()?;
+        let contact = self.state.peers.get(&leader).and_then(|info| info.contact);
+        match contact.and_then(|contact| contact.data) {
+            Some(data) => room.lacks_for(data),
+            // Apache's server doesn't say how much data it has. Only too little memory would end this server.
+            None if room.full == Some(Resource::Memory) => room.full,
+            None => None,
+        }
+    }
+}
