@@ -26,6 +26,13 @@ pub fn use_huge_pages(memory: &memmap2::MmapMut, start: usize, size: usize) -> i
     Ok(())
 }
 
+/// Keeps the system from giving this process huge pages from now on.
+pub fn disable_huge_pages() -> io::Result<()> {
+    #[cfg(target_os = "linux")]
+    nix::sys::prctl::set_thp_disable(true)?;
+    Ok(())
+}
+
 /// Asks the system to read no more of a file than is requested.
 pub fn disable_read_ahead(file: &File) {
     // Only advice: a file system may ignore it.

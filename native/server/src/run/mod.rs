@@ -74,6 +74,7 @@ impl Prepared {
     /// Recovers the data and opens the ports. This blocks, so it must not be called from an asynchronous task.
     pub fn new(mut cfg: ZooCfg, findings: &[Finding], kerberos: Option<Acceptor>) -> Result<Prepared, ServeError> {
         memory_limit::lower_to(cfg.limits.server_memory);
+        crate::support::allocator::adapt_to_memory(memory_limit::usable_memory());
         announce(&cfg, findings);
         let data_dirs = [&cfg.data_dir, &cfg.data_log_dir].map(|dir| dir.join("version-2"));
         let audit = cfg.audit.as_ref().map(|target| ServerAudit::open(target, data_dirs.into()));

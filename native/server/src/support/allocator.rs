@@ -3,8 +3,13 @@
 //! It usually keeps that memory for a second, which is faster. But near the memory limit, one large request can free
 //! more than is left, and the next one may not be able to use it.
 
+use crate::platform::page_cache;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use tracing::warn;
+
+/// Huge pages cost a server some ten megabytes. With this much memory that doesn't matter, and they make it faster.
+const MIN_MEMORY_FOR_HUGE_PAGES: usize = 4 << 30;
 
 static ALLOCATOR: OnceLock<Allocator> = OnceLock::new();
 static RETURNS_AT_ONCE: AtomicBool = AtomicBool::new(false);
@@ -21,6 +26,17 @@ pub struct Allocator {
 /// Names the allocator of this process. Without this call, the server leaves it alone.
 pub fn set(allocator: Allocator) {
     ALLOCATOR.get_or_init(|| allocator);
+}
+
+/// A huge page is resident as a whole when one byte of it is used. So a small server does without them.
+pub(crate) fn adapt_to_memory(usable_bytes: usize) {
+    // An embedded server shares its process with another program.
+    if ALLOCATOR.get().is_none() || usable_bytes >= MIN_MEMORY_FOR_HUGE_PAGES {
+        return;
+    }
+    if let Err(error) = page_cache::disable_huge_pages() {
+        warn!("can't switch off transparent huge pages: {error}; if the system uses them, less data fits");
+    }
 }
 
 /// See [`Allocator::collect`].
