@@ -91,6 +91,15 @@ class OneContainer(ContainerTest):
         (data / "version-2/zebu.server").unlink()
         self.expect_refusal("volume at /datalog")
 
+    def test_files_that_the_server_has_saved_are_not_taken_for_data(self):
+        data = self.server.mount("/data")
+        self.run_once("create", "/gone")
+        for file in data.glob("version-2/*"):
+            file.unlink()
+        (data / "version-2/snapshot.100000003.tmp").touch()
+        (data / "from-memory.100000003.snapshot").touch()
+        self.run_once("create", "/gone")
+
     def run_command(self, *arguments):
         serve = self.server.program
         self.server.program = [serve[0], *arguments]

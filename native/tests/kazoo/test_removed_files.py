@@ -4,6 +4,7 @@ import json
 import shutil
 
 from backups import ADMIN, BackupTest, admin_port, znodes
+from command_line import zebu
 from ensemble import PATIENCE, Ensemble, wait_for
 from kazoo.security import make_digest_acl
 from load import Load
@@ -118,7 +119,7 @@ class RemovedFiles(BackupTest):
         self.restore(ensemble, next(last.folder.glob("from-memory.*")))
         self.assert_has(ensemble, expected)
 
-    def test_a_standalone_server_does_not_start_behind_its_backup(self):
+    def test_a_standalone_server_starts_beside_its_backup_and_warns(self):
         ensemble = self.new(1).start()
         server = ensemble[1]
         self.fill(ensemble)
@@ -128,12 +129,18 @@ class RemovedFiles(BackupTest):
         (file,) = server.folder.glob("from-memory.*")
 
         interrupted = file.rename(f"{file}.tmp")
-        self.assertIn("incomplete", self.zebu("serve", server.config, code=3))
+        ensemble.start()
+        server.wait_for_log(f"{interrupted.name} (incomplete")
+        server.stop()
         interrupted.rename(file)
 
-        self.assertIn("has writes that version-2 lacks", self.zebu("serve", server.config, code=3))
-        self.assertIn(file.name, self.zebu("data", "verify", server.config, code=1))
         self.assertIn(file.name, self.zebu("backup", server.folder / "empty", "--from", server.config, "--json"))
+        verified = zebu("data", "verify", server.config)
+        self.assertEqual(verified.returncode, 0)
+        self.assertIn(file.name, verified.stderr)
+        ensemble.start()
+        server.wait_for_log(f"{file.name}: a server wrote this backup")
+        self.assertEqual(ensemble.client().get_children("/"), ["zookeeper"])
         self.restore(ensemble, file)
         self.assert_has(ensemble, expected)
 
@@ -165,7 +172,9 @@ class RemovedFiles(BackupTest):
             (server.folder / "data").mkdir()
             shutil.copy(server.folder / "myid", server.folder / "data")
 
-            self.assertIn(file.name, self.zebu("serve", server.config, code=3))
+            ensemble.start()
+            server.wait_for_log(f"{file.name}: a server wrote this backup")
+            server.stop()
             for name in ("data", "log"):
                 shutil.rmtree(server.folder / name / "version-2")
             self.zebu("restore", file, server.config)

@@ -5,7 +5,6 @@ use crate::kerberos::KerberosError;
 use crate::net::listen::ListenError;
 use crate::store::dir::DirError;
 use crate::store::recovery::RecoveryError;
-use crate::store::rescue;
 use crate::support::files::FileError;
 use crate::tls::TlsError;
 use std::path::PathBuf;
@@ -34,11 +33,6 @@ pub enum ServeError {
     #[error("{0}{advice}", advice = if matches!(.0, HaltReason::Diverged(_)) { DIVERGED_ADVICE } else { "" })]
     Halted(HaltReason),
     #[error(
-        "{}: this backup from the server's memory has writes that version-2 lacks. Follow \"Removed files\" in \
-         docs/operations.md. To start without these writes, move it to another directory", rescue::describe_file(.0)
-    )]
-    BehindBackup(PathBuf),
-    #[error(
         "{}: there is no data, and db.autocreate is false. Check that the disk is mounted, or restore a backup. To start \
          with an empty tree, create the file \"initialize\" in this directory", .0.display()
     )]
@@ -56,7 +50,6 @@ impl ServeError {
             ServeError::Config(_) | ServeError::Audit(_) | ServeError::Tls(_) | ServeError::Kerberos(_) => 2,
             ServeError::Dir(_)
             | ServeError::Recovery(_)
-            | ServeError::BehindBackup(_)
             | ServeError::Empty(_)
             | ServeError::Halted(HaltReason::Storage(_)) => 3,
             ServeError::Listen(_) => 14,

@@ -330,8 +330,10 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), Serve
     let joins_others = !cfg.standalone && cfg.ensemble.voters().any(|voter| voter != cfg.id);
     let open = if joins_others { Dirs::open_for_member } else { Dirs::open };
     let dirs = open(&cfg.data_dir, &cfg.data_log_dir, cfg.id)?;
-    let rescued = rescue_places(cfg);
-    rescued.warnings().iter().for_each(|warning| warn!("{warning}"));
+    // Files are also removed on purpose, as by a test. So a backup from memory never stops a start.
+    for warning in rescue_places(cfg).warnings() {
+        warn!("{warning}");
+    }
 
     // The recovery writes too. Otherwise a server with a full disk would never get as far as its first purge.
     if let Err(error) = space::purge_if_short(&dirs, &cfg.storage) {
@@ -347,11 +349,8 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), Serve
     } else {
         recover_in_ensemble(&dirs, metrics, &initialize, cfg.storage.autocreate, cfg.storage.recovery.check_digests)?
     };
-    let last = recovered.entries.last().map_or(recovered.snapshot, |(zxid, _)| *zxid);
     if joins_others {
         undo_time_alone(&dirs.snapshots, &mut recovered).map_err(RecoveryError::File)?;
-    } else if let Some(backup) = rescued.newer_than(last) {
-        return Err(ServeError::BehindBackup(backup));
     }
     if cfg.standalone {
         refuse_unintended_empty_start(cfg, &initialize, &recovered)?;

@@ -8,7 +8,6 @@ use super::snapshots;
 use crate::support::files::{self, FileError};
 use std::path::{Path, PathBuf};
 use zebu_protocol::disk::names::Compression;
-use zebu_protocol::id::Zxid;
 
 const PREFIX: &str = "from-memory.";
 const SUFFIX: &str = ".snapshot";
@@ -38,37 +37,25 @@ impl Places {
 
     /// A warning for each backup in them.
     pub fn warnings(&self) -> Vec<String> {
-        let describe = |(_, path): (Zxid, PathBuf)| {
-            format!(
-                "{}: a server wrote this backup after its files were removed. It may have writes that version-2 lacks, \
-                 so see \"Removed files\" in docs/operations.md. If no znodes are missing, delete it",
-                describe_file(&path)
-            )
-        };
-        self.backups().map(describe).collect()
-    }
-
-    /// A backup that goes further than `last`, the last transaction in the files of the server.
-    pub fn newer_than(&self, last: Zxid) -> Option<PathBuf> {
-        self.backups().max().filter(|(zxid, _)| *zxid > last).map(|(_, path)| path)
-    }
-
-    fn backups(&self) -> impl Iterator<Item = (Zxid, PathBuf)> {
         // The parent of a copy may be any folder, also one that this user can't list.
         let all = self.0.iter().flat_map(|dir| files::listing(dir).unwrap_or_default());
-
-        all.filter_map(|(name, path)| {
-            // An interrupted one can't be restored, but it shows that the files lack writes.
-            let hex = name.strip_prefix(PREFIX)?.trim_end_matches(".tmp").strip_suffix(SUFFIX)?;
-            Some((Zxid(i64::from_str_radix(hex, 16).ok()?), path))
-        })
+        all.filter(|(name, _)| is_backup(name)).map(|(_, path)| warning(&path)).collect()
     }
 }
 
-/// The path of a backup, and whether it was interrupted.
-pub fn describe_file(path: &Path) -> String {
-    let is_incomplete = path.extension().is_some_and(|extension| extension == "tmp");
-    format!("{}{}", path.display(), if is_incomplete { " (incomplete, and can't be restored)" } else { "" })
+fn is_backup(name: &str) -> bool {
+    // An interrupted one can't be restored, but it shows that the files lack writes.
+    name.starts_with(PREFIX) && name.trim_end_matches(".tmp").ends_with(SUFFIX)
+}
+
+fn warning(backup: &Path) -> String {
+    let is_incomplete = backup.extension().is_some_and(|extension| extension == "tmp");
+    let remark = if is_incomplete { " (incomplete, and can't be restored)" } else { "" };
+    format!(
+        "{}{remark}: a server wrote this backup after its files were removed. It may have writes that version-2 lacks, \
+         so see \"Removed files\" in docs/operations.md. If no znodes are missing, delete it",
+        backup.display()
+    )
 }
 
 /// Writes the backup into `dir`, and returns its path.

@@ -9,7 +9,6 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use zebu_server::config_file::RecoveryCfg;
 use zebu_server::store::inspect::{self, Folders, LogFacts, SnapshotFacts, StartError, StartFacts};
-use zebu_server::store::rescue;
 use zebu_server::support::files;
 
 /// How often the recovery is tried beside a server that purges.
@@ -89,13 +88,8 @@ fn verify(out: &mut dyn Write, location: &Location, cfg: RecoveryCfg, json: bool
     bar.finish_and_clear();
     sound &= start.as_ref().is_ok_and(|start| start.diverged.is_none() && start.possible_damage.is_none());
 
-    if let Some(backup) = start.as_ref().ok().and_then(|start| location.rescue_places().newer_than(start.last)) {
-        sound = false;
-        say_error!(
-            "zebu data: {}: this backup from the server's memory has writes that these files lack, so a standalone \
-             server would not start. See \"Removed files\" in docs/operations.md",
-            rescue::describe_file(&backup)
-        );
+    for warning in location.rescue_places().warnings() {
+        say_error!("zebu data: warning: {warning}");
     }
 
     if json {
