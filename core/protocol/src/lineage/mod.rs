@@ -263,6 +263,19 @@ impl Lineage {
         self.epochs.get(&self.last.epoch()).is_some_and(|start| start.alone) && !self.identity.was_replicated
     }
 
+    /// Whether no other server has had a promise of this one. `accepted` is from its disk, and 0 without such a file.
+    pub fn was_always_alone(&self, accepted: Epoch) -> bool {
+        // The lineage is written late, so it may not know of the last promise.
+        let is_own_epoch = accepted == Epoch(0) || self.led_alone == Some(accepted);
+        is_own_epoch && !self.identity.was_replicated
+    }
+
+    /// Whether files that begin with an empty tree and end at `last` show all that this server has ever stored.
+    pub fn has_nothing_beyond(&self, last: Zxid) -> bool {
+        // A restore has replaced an earlier history.
+        self.last <= last && self.identity.restore.is_none()
+    }
+
     /// The last epoch of a server that has always been alone, and has never had a transaction.
     pub fn unused_until(&self) -> Option<Epoch> {
         let is_unused = self.last == Zxid::ZERO && !self.identity.was_replicated;

@@ -328,6 +328,18 @@ impl Tree {
         self.ephemerals.keys().copied().filter(|session| !self.sessions.contains_key(session))
     }
 
+    /// Whether a transaction has ever changed a znode. A znode that was deleted again counts, sessions don't.
+    pub fn has_stored_znodes(&self) -> bool {
+        let new = Tree::new();
+        let is_changed = |path| self.stat(path) != new.stat(path);
+        // Each member writes the data of this one without a transaction.
+        let config = |tree: &Tree| tree.stat(path::CONFIG).map(|stat| (stat.pzxid, stat.aversion));
+
+        self.len() != new.len()
+            || [path::ROOT, path::ZOOKEEPER, path::QUOTA].into_iter().any(is_changed)
+            || config(self) != config(&new)
+    }
+
     /// Sets the content of `/zookeeper/config`, as each server of an ensemble does when it starts to serve. There is no
     /// transaction for it, and it doesn't count in the digest. `version` is the version of the configuration, `time_ms`
     /// the server's own wall clock.

@@ -77,6 +77,28 @@ fn a_new_tree_equals_apaches() {
 }
 
 #[test]
+fn only_a_change_of_a_znode_counts_as_stored() {
+    let set_acl = |path: &str| TxnBody::SetAcl { path: path.into(), acl: Acl::open(), version: 0 };
+    let check = TxnBody::Multi { txns: vec![TxnBody::Check { path: "/".into(), version: 1 }] };
+    let session = [TxnBody::CreateSession { timeout_ms: 4000 }, check, TxnBody::Error { code: -101 }];
+    for (bodies, expected) in [
+        (session.to_vec(), false),
+        (vec![create("/a", 1), delete("/a")], true),
+        (vec![create("/zookeeper/config/a", 1), delete("/zookeeper/config/a")], true),
+        (vec![TxnBody::Multi { txns: vec![set("/", "x", 1)] }], true),
+        (vec![set_acl(path::CONFIG)], true),
+    ] {
+        let mut tree = Tree::new();
+        tree.install_config(Bytes::from_static(b"server.1=a:1:2"), 1 << 32, TIME);
+        for (zxid, body) in (1..).zip(&bodies) {
+            tree.apply(&txn(zxid, body.clone()));
+        }
+        assert_eq!(tree.has_stored_znodes(), expected, "{bodies:?}");
+        assert_eq!(bodies.iter().any(TxnBody::writes_znodes), expected, "{bodies:?}");
+    }
+}
+
+#[test]
 fn the_digest_after_a_create_matches_apaches() {
     let mut tree = Tree::new();
     let header = TxnHeader { session: SESSION, cxid: 1, zxid: Zxid(0x1_0000_0002), time_ms: TIME };

@@ -204,6 +204,23 @@ impl TxnDigest {
 }
 
 impl TxnBody {
+    /// Whether it writes a znode. The end of a session only deletes those that other transactions have written.
+    pub fn writes_znodes(&self) -> bool {
+        match self {
+            TxnBody::Create { .. }
+            | TxnBody::CreateContainer { .. }
+            | TxnBody::CreateTtl { .. }
+            | TxnBody::Delete { .. }
+            | TxnBody::SetData { .. }
+            | TxnBody::SetAcl { .. } => true,
+            TxnBody::Multi { txns } => txns.iter().any(TxnBody::writes_znodes),
+            TxnBody::Check { .. }
+            | TxnBody::CreateSession { .. }
+            | TxnBody::CloseSession { .. }
+            | TxnBody::Error { .. } => false,
+        }
+    }
+
     /// Whether [`TxnBody::decode`] accepts this type.
     pub const fn is_known(type_code: i32) -> bool {
         matches!(type_code, -11..=-10 | -1 | 1 | 2 | 5 | 7 | 13..=16 | 19..=21)

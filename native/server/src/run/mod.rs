@@ -328,8 +328,7 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), Serve
         Dirs::require(&cfg.data_dir, &cfg.data_log_dir)?;
     }
     let joins_others = !cfg.standalone && cfg.ensemble.voters().any(|voter| voter != cfg.id);
-    let open = if joins_others { Dirs::open_for_member } else { Dirs::open };
-    let dirs = open(&cfg.data_dir, &cfg.data_log_dir, cfg.id)?;
+    let dirs = Dirs::adopt(&cfg.data_dir, &cfg.data_log_dir, cfg.id, joins_others)?;
     // Files are also removed on purpose, as by a test. So a backup from memory never stops a start.
     for warning in rescue_places(cfg).warnings() {
         warn!("{warning}");

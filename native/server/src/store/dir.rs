@@ -59,10 +59,10 @@ impl Dirs {
         Dirs::lock(data_dir, data_log_dir, id)?.check_markers()
     }
 
-    /// The same for a server that joins others. A standalone server without clients may have used the folders before.
-    pub(crate) fn open_for_member(data_dir: &Path, data_log_dir: &Path, id: ServerId) -> Result<Dirs, DirError> {
-        let dirs = Dirs::lock(data_dir, data_log_dir, id)?;
-        unused_dir::reset(&dirs.snapshots, &dirs.logs)?;
+    /// The same for a server that starts. It takes over folders that were only tried, or only used alone.
+    pub(crate) fn adopt(data_dir: &Path, log_dir: &Path, id: ServerId, joins_others: bool) -> Result<Dirs, DirError> {
+        let dirs = Dirs::lock(data_dir, log_dir, id)?;
+        unused_dir::adopt(&dirs.snapshots, &dirs.logs, id, joins_others)?;
         dirs.check_markers()
     }
 
@@ -240,30 +240,6 @@ mod tests {
         drop(Dirs::open(&data, &log, ServerId(1)).expect("free again"));
         fs::remove_file(data.join("version-2/zebu.server")).expect("removed");
         assert!(refusal(Dirs::open(&data, &log, ServerId(2))).contains("log/version-2/zebu.server"));
-    }
-
-    #[test]
-    fn another_member_takes_over_a_folder_only_if_it_was_never_used() {
-        const ALONE: &str = "log=0,0 current=1 alone=1";
-        for (lineage, accepted, file, is_unused) in [
-            (ALONE, "1", "snapshot.0", true),
-            (ALONE, "2", "snapshot.0", false),
-            (ALONE, "1", "log.100000001", false),
-            (ALONE, "1", "snapshot.100000001", false),
-            ("log=0,100000001 current=1 alone=1", "1", "snapshot.0", false),
-            ("log=0,0 current=1 alone=1 replicated=1", "1", "snapshot.0", false),
-        ] {
-            let dir = tempfile::tempdir().expect("a folder");
-            let folder = Dirs::open(dir.path(), dir.path(), ServerId(1)).expect("free").snapshots.clone();
-            for (name, text) in
-                [("zebu.lineage", &*files::with_checksum(lineage)), ("acceptedEpoch", accepted), (file, "")]
-            {
-                fs::write(folder.join(name), text).expect("written");
-            }
-
-            let opens = Dirs::open_for_member(dir.path(), dir.path(), ServerId(2)).is_ok();
-            assert_eq!((opens, folder.join("acceptedEpoch").exists()), (is_unused, !is_unused), "{lineage}, {file}");
-        }
     }
 
     #[test]

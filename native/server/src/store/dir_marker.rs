@@ -113,6 +113,8 @@ fn read_with_owner(dir: &Path) -> Result<Option<(String, Mark)>, FileError> {
 pub fn has_logs_elsewhere(snapshots: &Path, logs: &Path) -> Result<bool, FileError> {
     let Some(own) = read_with_owner(snapshots)? else { return Ok(false) };
     match read_with_owner(logs)? {
+        // The word is enough. The owners differ after a crash during `hand_over`.
+        Some((_, other)) if logs != snapshots && other.pair.is_some() => Ok(other != own.1),
         Some(other) if logs != snapshots => Ok(other != own),
         // An operator may have copied the logs there.
         _ => Ok(own.1.pair.is_some() && files::logs(logs)?.is_empty()),
@@ -151,6 +153,11 @@ fn has_files(dir: &Path) -> Result<bool, FileError> {
 /// The server that a folder's marker names, if that is a valid id.
 pub(super) fn owner(dir: &Path) -> Result<Option<ServerId>, FileError> {
     Ok(read_with_owner(dir)?.and_then(|(owner, _)| owner.parse().ok()).map(ServerId))
+}
+
+/// Whether a folder has a marker with anything but `id` as its owner.
+pub(super) fn names_another(dir: &Path, id: ServerId) -> Result<bool, FileError> {
+    Ok(read_with_owner(dir)?.is_some_and(|(owner, _)| owner != id.to_string()))
 }
 
 /// Checks the marker of a server's only folder.
@@ -217,6 +224,21 @@ pub(super) fn check_two(snapshots: &Path, logs: &Path, id: ServerId) -> Result<M
         }
     }
     Ok(Markers::Outdated)
+}
+
+/// Names server `id` in the markers of folders that belong together.
+pub(super) fn hand_over(snapshots: &Path, logs: &Path, id: ServerId) -> Result<(), FileError> {
+    // The folder of the snapshots comes last, so that a start after a crash does this again.
+    for dir in [logs, snapshots] {
+        match read_with_owner(dir)? {
+            Some((_, Mark { pair: Some(word) })) => {
+                files::write_whole(&dir.join(NAME), format!("{id}\n{word}\n").as_bytes())?;
+            }
+            Some((_, Mark { pair: None })) => write_one(dir, id)?,
+            None => {}
+        }
+    }
+    Ok(())
 }
 
 /// Marks a folder as the server's only one.

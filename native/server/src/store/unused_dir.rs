@@ -1,29 +1,105 @@
-//! A package may start a standalone server before it is configured. If no client came, that directory has no data, but an
-//! id and epochs that would keep it out of an ensemble. The same goes for a member that was started alone by mistake.
+//! A server is often started and tried before it is configured. Its directory then has an id, epochs and sessions that
+//! would keep it out of an ensemble. The same goes for a member that was started alone by mistake.
 
-use super::{dir_marker, epochs, lineage, log_index};
-use crate::support::files::{self, FileError};
+use super::recovery::{RecoveryError, Repair, open_newest};
+use super::{damage_marker, dir_marker, epochs, install, lineage, log_index};
+use crate::support::files::{self, FileError, ReadAhead};
 use std::path::Path;
 use tracing::info;
 use zebu_protocol::disk_integrity::DiskIntegrity;
-use zebu_protocol::id::Zxid;
+use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::server::Recovered;
 
-/// Makes such a directory a new one. Leaves any other alone.
-pub(super) fn reset(snapshots: &Path, logs: &Path) -> Result<(), FileError> {
-    if !is_unused(snapshots, logs)? {
+/// A larger snapshot is taken for one with znodes, so that a start doesn't load it twice.
+const MAX_SNAPSHOT_BYTES: u64 = 1 << 20;
+
+/// Prepares the folders for server `id`, if they were used with another id, or without the servers that it joins now.
+pub(super) fn adopt(snapshots: &Path, logs: &Path, id: ServerId, joins_others: bool) -> Result<(), FileError> {
+    if !is_whole(snapshots, logs)? {
+        return Ok(());
+    }
+    // The recovery reports what is wrong with the epochs.
+    let Ok(epochs) = epochs::read_both(snapshots, Epoch(0)) else { return Ok(()) };
+
+    let stored = lineage::read(snapshots)?;
+    let was_alone = stored.was_always_alone(epochs.accepted);
+    let has_other_id = dir_marker::names_another(snapshots, id)?;
+    let is_newcomer = was_alone && joins_others;
+    if !has_other_id && !is_newcomer {
         return Ok(());
     }
 
-    info!("{}: only a server without clients has run here; starting as a new member", snapshots.display());
-    // The lineage goes last, so that a start after a crash goes on from here.
-    for (dir, names) in [
-        (snapshots, &[epochs::RECORD, epochs::CURRENT, epochs::ACCEPTED, dir_marker::NAME][..]),
-        (logs, &[dir_marker::NAME, log_index::NAME]),
-        (snapshots, &[lineage::NAME]),
-    ] {
-        names.iter().try_for_each(|name| files::remove(&dir.join(name)))?;
-        files::sync_dir(dir)?;
+    match end_without_znodes(snapshots, logs)? {
+        // A new member that still waits for its first leader keeps the id of its disk.
+        Some(Zxid::ZERO) if epochs.accepted == Epoch(0) && !has_other_id => {}
+        // Other servers may have other sessions under the same zxids, so none of the history can stay.
+        Some(last) if stored.has_nothing_beyond(last) => clear(snapshots, logs)?,
+        // No ensemble knows this data under its old id.
+        Some(_) | None if was_alone => {}
+        Some(_) | None => return Ok(()),
+    }
+
+    if has_other_id {
+        info!("{}: no ensemble relies on this directory, so it now belongs to server {id}", snapshots.display());
+        dir_marker::hand_over(snapshots, logs, id)?;
+    }
+    Ok(())
+}
+
+/// Whether the folders belong together, and no repair of them is open.
+fn is_whole(snapshots: &Path, logs: &Path) -> Result<bool, FileError> {
+    if damage_marker::is_marked(snapshots) || damage_marker::is_marked(logs) || install::pending(snapshots)?.is_some() {
+        return Ok(false);
+    }
+    Ok(!dir_marker::has_logs_elsewhere(snapshots, logs)?)
+}
+
+/// The last transaction in the files, if they show that no znode was ever written.
+fn end_without_znodes(snapshots: &Path, logs: &Path) -> Result<Option<Zxid>, FileError> {
+    match read_without_znodes(snapshots, logs) {
+        Ok(end) => Ok(end),
+        Err(RecoveryError::File(error)) => Err(error),
+        // Damaged files may have had znodes. The recovery reports them.
+        Err(_) => Ok(None),
+    }
+}
+
+fn read_without_znodes(snapshots: &Path, logs: &Path) -> Result<Option<Zxid>, RecoveryError> {
+    let mut last = Zxid::ZERO;
+    for (zxid, _, path) in files::snapshots(snapshots)? {
+        if path.metadata().map_err(FileError::new("can't read", &path))?.len() > MAX_SNAPSHOT_BYTES {
+            return Ok(None);
+        }
+        last = zxid;
+    }
+
+    let (mut reader, _, tree) = open_newest(snapshots, logs, ReadAhead::Off)?;
+    // If the tree is older, the newest snapshot is damaged.
+    if tree.has_stored_znodes() || tree.applied() < last {
+        return Ok(None);
+    }
+    while let Some((txn, _)) = reader.next_txn(Repair::No)? {
+        if txn.body.writes_znodes() {
+            return Ok(None);
+        }
+        last = txn.header.zxid;
+    }
+    Ok(Some(last))
+}
+
+/// Removes the history. After a crash at any step, the rest still looks unused, so the next start goes on from there.
+fn clear(snapshots: &Path, logs: &Path) -> Result<(), FileError> {
+    info!("{}: no znode was ever stored here; starting as a new server, without old sessions", snapshots.display());
+
+    let mut steps = vec![logs.join(log_index::NAME)];
+    steps.extend([epochs::RECORD, epochs::CURRENT, epochs::ACCEPTED, lineage::NAME].map(|name| snapshots.join(name)));
+    // A log needs those before it, and a snapshot.
+    steps.extend(files::logs(logs)?.into_iter().rev().map(|(_, path)| path));
+    steps.extend(files::snapshots(snapshots)?.into_iter().map(|(.., path)| path));
+
+    for file in steps {
+        files::remove(&file)?;
+        files::sync_dir(files::folder_of(&file))?;
     }
     Ok(())
 }
@@ -48,15 +124,4 @@ pub(crate) fn undo_time_alone(snapshots: &Path, recovered: &mut Recovered) -> Re
     recovered.accepted = accepted;
     recovered.current = current;
     lineage::write(snapshots, &stored)
-}
-
-fn is_unused(snapshots: &Path, logs: &Path) -> Result<bool, FileError> {
-    let has_state = files::snapshots(snapshots)?.iter().any(|(zxid, ..)| *zxid > Zxid::ZERO);
-    if has_state || !files::logs(logs)?.is_empty() || dir_marker::has_logs_elsewhere(snapshots, logs)? {
-        return Ok(false);
-    }
-
-    // The lineage is written late, so it may not know of a promise to another server.
-    let Some(alone) = lineage::read(snapshots)?.unused_until() else { return Ok(false) };
-    Ok(epochs::read(snapshots, epochs::ACCEPTED).is_ok_and(|accepted| accepted.is_none_or(|epoch| epoch == alone)))
 }

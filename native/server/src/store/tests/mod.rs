@@ -7,6 +7,7 @@ mod missing_files;
 mod past_state;
 mod replaced_files;
 mod thread;
+mod unused_dir;
 
 use super::dir::Dirs;
 use super::inspect::Folders;
