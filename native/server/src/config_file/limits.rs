@@ -59,23 +59,24 @@ pub struct TokenRules {
 
 /// The limits of a server among `voters`.
 pub fn limits(keys: &mut Keys<'_>, voters: usize) -> Result<ClientLimits, ConfigError> {
+    const LARGE_BYTES: u32 = 100 << 20;
     let count = |keys: &mut Keys<'_>, key: &str, least: i64, default: usize| {
         Ok::<_, ConfigError>(keys.number(key, least..=i64::from(i32::MAX))?.map_or(default, |n| n as usize))
     };
     let outstanding = count(keys, "globalOutstandingLimit", 1, 1000)?;
-    let threshold = keys.number("largeRequestThreshold", -1..=i64::from(i32::MAX))?.unwrap_or(-1);
+    let threshold = keys.number("largeRequestThreshold", i64::from(i32::MIN)..=i64::from(i32::MAX))?.unwrap_or(-1);
     let server_memory = keys.number("memoryLimitInKb", MIN_SERVER_MEMORY_KB..=1 << 40)?;
     let server_memory = server_memory.and_then(|kib| usize::try_from(kib << 10).ok()).unwrap_or(usize::MAX);
 
     Ok(ClientLimits {
-        max_connections: count(keys, "maxCnxns", 0, 0)?,
+        max_connections: keys.count("maxCnxns", 0, 0)?.unwrap_or(0) as usize,
         // As in Apache's server, the limit is shared by all voters except one.
         outstanding: if voters > 2 { (outstanding / (voters - 1)).max(1) } else { outstanding },
         max_requests: count(keys, "request_throttle_max_requests", 0, 0)?,
         stall: millis(keys.number("request_throttle_stall_time", MILLIS)?.unwrap_or(100)),
         throttled_wait: millis(keys.number("throttled_op_wait_time", 0..=i64::from(i32::MAX))?.unwrap_or(0)),
         large_threshold: usize::try_from(threshold).ok().filter(|bytes| *bytes > 0),
-        large_max: count(keys, "largeRequestMaxBytes", 1, 100 << 20)?,
+        large_max: keys.count("largeRequestMaxBytes", 1, LARGE_BYTES)?.unwrap_or(LARGE_BYTES) as usize,
         max_handshakes: keys
             .number("netty.server.outstandingHandshake.limit", -1..=i64::from(i32::MAX))?
             .map_or(0, |most| usize::try_from(most).unwrap_or(0)),
@@ -188,12 +189,11 @@ mod tests {
     #[test]
     fn wrong_values_are_refused() {
         for (line, allowed) in [
-            ("maxCnxns=-1", "a whole number from 0 to"),
+            ("maxCnxns=none", "a whole number from 0 to"),
             ("request_throttle_max_requests=many", "a whole number from 0 to"),
             ("request_throttle_stall_time=0", "a whole number from 1 to"),
             ("throttled_op_wait_time=-1", "a whole number from 0 to"),
-            ("largeRequestThreshold=-2", "a whole number from -1 to"),
-            ("largeRequestMaxBytes=0", "a whole number from 1 to"),
+            ("largeRequestMaxBytes=1G", "a whole number from 1 to"),
             ("clientMemoryLimitInKb=-1", "a whole number from 0 to"),
             ("connection_throttle_tokens=-1", "a whole number from 0 to"),
             ("connection_throttle_fill_time=0", "a whole number from 1 to"),

@@ -32,9 +32,13 @@ pub const ONLY: &[(&str, &[&str], &str)] = &[
         &["SUBJECT"],
         "clients are identified by the subject of their certificate, so x509 ACLs must name the subject",
     ),
-    ("multiAddress.enabled", &["false"], "Zebu supports only one address in each server.N line"),
     ("oraclePath", &[], "Zebu has no oracle quorum, so it needs three voters to tolerate one server failure"),
-    ("request_throttle_drop_stale", &["true"], "Zebu always drops requests from closed connections"),
+];
+
+/// Switches of Apache's server that Zebu lacks, but that protect nothing: the key, what Zebu does, and the warning.
+const FIXED: [(&str, bool, &str); 2] = [
+    ("multiAddress.enabled", false, "it has no effect, since Zebu takes only one address in each server.N line"),
+    ("request_throttle_drop_stale", true, "it has no effect, since Zebu always drops requests from closed connections"),
 ];
 
 /// Reads all settings, and returns the first error.
@@ -49,6 +53,7 @@ pub fn parse(
     keys.properties = properties.recorded_in(usage);
     literals::check(file, keys)?;
     refuse_unsupported(file, keys)?;
+    warn_of_fixed_switches(keys)?;
 
     let (data_dir, data_log_dir) = directories(keys)?;
     let Identity { id, standalone, members, reconfig } =
@@ -137,7 +142,10 @@ pub(super) fn directories(keys: &mut Keys<'_>) -> Result<(PathBuf, PathBuf), Con
 }
 
 fn client_backlog(keys: &mut Keys<'_>) -> Result<Option<i32>, ConfigError> {
-    Ok(keys.number("clientPortListenBacklog", -1..=i64::from(i32::MAX))?.filter(|n| *n > 0).map(|n| n as i32))
+    Ok(keys
+        .number("clientPortListenBacklog", i64::from(i32::MIN)..=i64::from(i32::MAX))?
+        .filter(|n| *n > 0)
+        .map(|n| n as i32))
 }
 
 /// A member of an ensemble can vote without a client port, so it only gets a warning.
@@ -181,6 +189,16 @@ fn refuse_unsupported(file: &Path, keys: &mut Keys<'_>) -> Result<(), ConfigErro
                 _ => format!("use {key}={}", allowed.join(" or ")),
             };
             return unsupported(entry, format!("{why}; {what_to_do}"));
+        }
+    }
+    Ok(())
+}
+
+fn warn_of_fixed_switches(keys: &mut Keys<'_>) -> Result<(), ConfigError> {
+    for (key, fixed, warning) in FIXED {
+        let Some(entry) = keys.find(key) else { continue };
+        if keys.flag(key, fixed)? != fixed {
+            keys.note(entry, warning);
         }
     }
     Ok(())

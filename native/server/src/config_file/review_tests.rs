@@ -375,3 +375,22 @@ fn each_way_to_monitor_with_java_is_ignored_and_names_its_replacement() {
     assert_eq!(names_replacement("JVMFLAGS=-javaagent:$(ls /opt/jmx*.jar)=7070:rules.yaml", &[]), 1);
     assert_eq!(names_replacement("JMX=-Dcom.sun.management.jmxremote\nJVMFLAGS=$JMX", &[]), 1);
 }
+
+#[test]
+fn harmless_values_that_apache_accepts_stop_no_start() {
+    for (line, warning) in [
+        ("multiAddress.enabled=true", "only one address"),
+        ("multiAddress.enabled=false", ""),
+        ("request_throttle_drop_stale=false", "always drops"),
+        ("request_throttle_drop_stale=true", ""),
+        ("maxCnxns=-1", "using 0 instead"),
+        ("largeRequestMaxBytes=0", "using 104857600 instead"),
+        ("commitLogCount=0", "using 500 instead"),
+        ("largeRequestThreshold=-2", ""),
+        ("clientPortListenBacklog=-2", ""),
+        ("fsync.warningthresholdms=0", ""),
+    ] {
+        let said = warnings_for(line, "");
+        assert!(said.contains(warning) && said.is_empty() == warning.is_empty(), "{line}: {said}");
+    }
+}

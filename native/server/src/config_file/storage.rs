@@ -1,7 +1,7 @@
 //! The settings for logs and snapshots.
 
 use super::error::ConfigError;
-use super::keys::{Keys, MILLIS, millis};
+use super::keys::{Keys, millis};
 use super::operation;
 use std::time::Duration;
 use zebu_protocol::disk::names::Compression;
@@ -71,10 +71,10 @@ pub fn read(keys: &mut Keys<'_>) -> Result<StorageCfg, ConfigError> {
             None => 4 << 30,
         },
         compression: compression(keys)?,
-        commit_log_count: keys.number("commitLogCount", 1..=10_000_000)?.unwrap_or(500) as usize,
+        commit_log_count: keys.count("commitLogCount", 1, 500)?.unwrap_or(500) as usize,
         snapshot_size_factor: keys.decimal("snapshotSizeFactor")?.unwrap_or(0.33),
         force_sync: keys.yes_or_no("forceSync", true)?,
-        fsync_warning: millis(keys.number("fsync.warningthresholdms", MILLIS)?.unwrap_or(1000)),
+        fsync_warning: millis(keys.count("fsync.warningthresholdms", 0, 0)?.unwrap_or(1000).into()),
         snap_retain: snap_retain(keys)?,
         purge_interval: operation::purge_interval(keys)?,
     })
