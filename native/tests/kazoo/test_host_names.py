@@ -2,8 +2,9 @@
 
 import socket
 import subprocess
+import time
 
-from ensemble import Ensemble, EnsembleTest, Server
+from ensemble import Ensemble, EnsembleTest, Server, wait_for
 
 HOSTS = "::1 localhost both\n127.0.0.1 localhost both\n127.0.1.1 debian\n192.0.2.2 other\n"
 
@@ -11,11 +12,15 @@ HOSTS = "::1 localhost both\n127.0.0.1 localhost both\n127.0.1.1 debian\n192.0.2
 class ServerWithHosts(Server):
     options = ()
     namespaces = ("--mount",)
+    hosts = HOSTS
 
     def command(self):
-        (self.folder / "hosts").write_text(HOSTS)
+        (self.folder / "hosts").write_text(self.hosts)
+        # No name server is asked.
+        (self.folder / "nsswitch.conf").write_text("hosts: files\n")
         loopback = "ip link set lo up && " if "--net" in self.namespaces else ""
-        script = f'{loopback}mount --bind {self.folder / "hosts"} /etc/hosts && exec "$@"'
+        mounts = "".join(f"mount --bind {self.folder / name} /etc/{name} && " for name in ("hosts", "nsswitch.conf"))
+        script = f'{loopback}{mounts}exec "$@"'
         return ["unshare", *self.namespaces, "sh", "-c", script, "sh", *super().command(), *self.options]
 
 
@@ -60,6 +65,50 @@ class HostNames(EnsembleTest):
                 self.assertEqual([is_open("127.0.0.1", port), is_open("::1", port)], [True, has_ipv6])
                 server.wait_for_log(f" on 127.0.0.1:{port}" + (f" and [::1]:{port}\n" if has_ipv6 else "\n"))
         self.assertEqual(ensemble.log_lines("here, which"), [])
+
+    def without_the_name_of(self, gone):
+        """Three servers that have resolved each other. Then one stops, and the others lose its name."""
+        ensemble = self.begin(3, "zk1", "zk2", "zk3")
+        for server in ensemble.servers.values():
+            server.hosts = "127.0.0.1 zk1 zk2 zk3 new1 new2 new3\n"
+        ensemble.start()
+        ensemble[gone].stop()
+        for server in ensemble.servers.values():
+            if server.id != gone:
+                server.hosts = server.hosts.replace(f" zk{gone}", "")
+                (server.folder / "hosts").write_text(server.hosts)
+        return ensemble
+
+    def test_a_member_is_reached_at_its_last_address_also_after_a_restart(self):
+        ensemble = self.without_the_name_of(1)
+        ensemble[2].stop()
+        ensemble[3].stop()
+        ensemble[3].start()
+        ensemble[1].start()
+        wait_for("two servers serve", lambda: ensemble[1].mode() and ensemble[3].mode())
+
+    def test_an_empty_server_of_another_ensemble_at_the_last_address_is_left_alone(self):
+        for gone in (1, 3):
+            ensemble = self.without_the_name_of(gone)
+            stranger, caller = ensemble[gone], ensemble[2]
+            (stranger.folder / "version-2").rename(stranger.folder / "old")
+            lines = [line for line in stranger.config.read_text().splitlines() if not line.startswith("server.")]
+            # The other members of its ensemble don't run yet.
+            ports = {number: f"{number}:{number + 3}" for number in (1, 2, 3)}
+            ports[gone] = f"{stranger.quorum_port}:{stranger.election_port}"
+            lines += [f"server.{number}=new{number}:{both}" for number, both in ports.items()]
+            stranger.config.write_text("\n".join(lines) + "\n")
+            stranger.start()
+            stranger.wait_for_log(f":{stranger.election_port}")
+
+            # Without a quorum, it keeps calling the others.
+            ensemble[4 - gone].stop()
+            caller.wait_for_log("another server answers at its last address")
+            ensemble[4 - gone].start()
+            wait_for("the members serve", caller.mode)
+            time.sleep(2)
+            self.assertFalse(stranger.mode())
+            ensemble.close()
 
     def test_the_log_points_out_an_address_that_other_machines_cannot_reach(self):
         server = self.begin(2, "debian", "other")[1]

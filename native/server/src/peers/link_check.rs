@@ -48,6 +48,7 @@ impl From<HandshakeError> for CheckError {
 }
 
 /// Asks the server at the other end whether it is `expected`. The election port needs [`MARK`] as its `greeting`.
+/// Returns the connection, with the rest of the answer.
 ///
 /// # Errors
 /// See [`CheckError`].
@@ -57,10 +58,10 @@ pub async fn ask(
     stream: TcpStream,
     greeting: &[u8],
     expected: ServerId,
-) -> Result<(), CheckError> {
+) -> Result<Channel, CheckError> {
     let mut channel = security.connect(host, stream, greeting).await?;
     match read_id(&mut channel).await? {
-        Some(id) if id == expected => Ok(()),
+        Some(id) if id == expected => Ok(channel),
         Some(other) => Err(CheckError::OtherServer(other)),
         None => Err(CheckError::NoAnswer),
     }
@@ -71,8 +72,11 @@ async fn read_id(channel: &mut Channel) -> Result<Option<ServerId>, HandshakeErr
     let is_whole = channel.fill(MARK.len() + size_of::<i64>()).await?;
     expect_message(&channel.received)?;
 
-    let mut id = channel.received.strip_prefix(&MARK).filter(|_| is_whole);
-    Ok(id.as_mut().map(|id| ServerId(id.get_i64())))
+    if !is_whole || !channel.received.starts_with(&MARK) {
+        return Ok(None);
+    }
+    channel.received.advance(MARK.len());
+    Ok(Some(ServerId(channel.received.get_i64())))
 }
 
 /// Consumes [`MARK`] if that is what the peer sends next.
@@ -91,14 +95,15 @@ pub async fn take_mark(channel: &mut Channel) -> io::Result<bool> {
     Ok(is_mark)
 }
 
-/// Answers if the peer asks, on a connection that has passed TLS and SASL. Returns whether it has asked.
+/// Answers with the id and `rest` if the peer asks, on a connection that has passed TLS and SASL. Returns whether it has
+/// asked.
 ///
 /// # Errors
 /// The connection broke.
-pub async fn answer(channel: &mut Channel, me: ServerId) -> io::Result<bool> {
+pub async fn answer(channel: &mut Channel, me: ServerId, rest: &[u8]) -> io::Result<bool> {
     let has_asked = take_mark(channel).await?;
     if has_asked {
-        channel.writer.write_all(&[MARK, me.0.to_be_bytes()].concat()).await?;
+        channel.writer.write_all(&[&MARK, &me.0.to_be_bytes(), rest].concat()).await?;
     }
     Ok(has_asked)
 }

@@ -1,20 +1,17 @@
 //! Looks up host names, and remembers the answers. So an ensemble can elect a leader while its name server is down or slow.
+//!
+//! No error makes it forget an address: many systems report a name server that is down as "no such name".
 
-use dns_lookup::{AddrInfoHints, LookupErrorKind, SockType, getaddrinfo};
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::io;
-use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
+use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};
 use std::time::Duration;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout_at};
 
 /// How long a lookup may take before the last answer is used instead. It goes on, for the next connection.
 const MAX_WAIT: Duration = Duration::from_millis(100);
-
-/// For how long a call from a host shows that it is still at its address. That is enough to call it back.
-const CALL_BACK_TIME: Duration = Duration::from_secs(5);
 
 /// Peers state their own names, so the number of names needs a limit.
 const MAX_NAMES: usize = 1024;
@@ -25,7 +22,6 @@ pub(crate) static HOST_NAMES: HostNames = HostNames::new(ask_system);
 /// Signals the end of a lookup.
 pub(crate) static ANSWERED: Notify = Notify::const_new();
 
-/// `NotFound` is an answer: the name doesn't exist. Any other error is the lack of one.
 type Resolver = fn(&str) -> io::Result<Vec<SocketAddr>>;
 
 pub(crate) struct HostNames {
@@ -33,22 +29,13 @@ pub(crate) struct HostNames {
     names: Mutex<BTreeMap<String, watch::Sender<Name>>>,
 }
 
-/// While this exists, a host is known to be at its last address, even if its name is removed.
-#[derive(Clone, Default)]
-pub(crate) struct InUse(Arc<()>);
-
 #[derive(Default)]
 struct Name {
     /// The last answer.
     addresses: Vec<SocketAddr>,
     /// The last answer before this process started. Machines often move then, so it only counts once a lookup has failed.
     earlier: Vec<SocketAddr>,
-    /// The name no longer exists.
-    is_removed: bool,
-    /// Each open connection to this host has a clone.
-    in_use: InUse,
-    /// When the host last called from one of these addresses.
-    called_at: Option<Instant>,
+    /// Why the last lookup has failed, if it has.
     last_error: Option<String>,
     /// When the lookup began that is under way.
     asked_at: Option<Instant>,
@@ -68,27 +55,20 @@ impl HostNames {
         let (name, asked_at) = self.look_up(host)?;
         let mut changes = name.subscribe();
         if timeout_at(asked_at + MAX_WAIT, changes.wait_for(|name| name.asked_at != Some(asked_at))).await.is_err() {
-            let has_answer = |name: &Name| name.asked_at != Some(asked_at) || !name.usable().is_empty();
+            let has_answer = |name: &Name| name.asked_at != Some(asked_at) || !name.addresses.is_empty();
             changes.wait_for(has_answer).await.map_err(io::Error::other)?;
         }
 
         let name = name.borrow();
-        match name.usable() {
+        match name.addresses.as_slice() {
             [] => Err(io::Error::other(name.last_error.as_deref().unwrap_or("no addresses found"))),
             addresses => Ok(addresses.to_vec()),
         }
     }
 
-    /// To be kept for as long as a connection to `host` is open.
-    pub(crate) fn mark_in_use(&self, host: &str) -> InUse {
-        self.names.lock().get(host).map(|name| name.borrow().in_use.clone()).unwrap_or_default()
-    }
-
-    /// The member that is listed with `host` has called from `ip`.
-    pub(crate) fn record_call(&self, host: &str, ip: IpAddr) {
-        if let Some(name) = self.names.lock().get(host) {
-            name.send_modify(|name| name.record_call(ip));
-        }
+    /// Whether the last lookup has failed. Another machine may then have the last known address.
+    pub(crate) fn has_failed(&self, host: &str) -> bool {
+        self.names.lock().get(host).is_some_and(|name| name.borrow().last_error.is_some())
     }
 
     /// Looks up a name that will be needed later.
@@ -107,14 +87,14 @@ impl HostNames {
     pub(crate) fn last_known(&self, host: &str) -> Vec<IpAddr> {
         let names = self.names.lock();
         let Some(name) = names.get(host).map(watch::Sender::borrow) else { return Vec::new() };
-        let known = if name.addresses.is_empty() { &name.earlier } else { name.usable() };
+        let known = if name.addresses.is_empty() { &name.earlier } else { &name.addresses };
         known.iter().map(SocketAddr::ip).collect()
     }
 
     /// The names whose last answer had this address.
     #[cfg(feature = "tls")]
     pub(crate) fn names_of(&self, ip: IpAddr) -> Vec<String> {
-        let has_it = |name: &watch::Sender<Name>| name.borrow().usable().iter().any(|address| address.ip() == ip);
+        let has_it = |name: &watch::Sender<Name>| name.borrow().addresses.iter().any(|address| address.ip() == ip);
         self.names.lock().iter().filter(|(_, name)| has_it(name)).map(|(host, _)| host.clone()).collect()
     }
 
@@ -136,7 +116,6 @@ impl HostNames {
         let thread = std::thread::Builder::new().name("zebu-lookup".into()).spawn(move || {
             let answer = resolver(&host);
             if let Err(error) = &answer
-                && error.kind() != io::ErrorKind::NotFound
                 && let Some(earlier) = answered.borrow().earlier.first()
             {
                 tracing::warn!(
@@ -160,10 +139,9 @@ impl Name {
         match answer {
             Ok(addresses) => {
                 self.addresses = addresses;
-                self.is_removed = false;
+                self.last_error = None;
             }
             Err(error) => {
-                self.is_removed |= error.kind() == io::ErrorKind::NotFound;
                 if self.addresses.is_empty() {
                     self.addresses = earlier;
                 }
@@ -171,31 +149,10 @@ impl Name {
             }
         }
     }
-
-    fn record_call(&mut self, ip: IpAddr) {
-        if self.addresses.iter().any(|address| address.ip() == ip) {
-            self.called_at = Some(Instant::now());
-        }
-    }
-
-    /// The address of a removed name may go to a server of another ensemble, but not while the old one is there.
-    fn usable(&self) -> &[SocketAddr] {
-        let is_connected = Arc::strong_count(&self.in_use.0) > 1;
-        let has_called = self.called_at.is_some_and(|at| at.elapsed() < CALL_BACK_TIME);
-        if self.is_removed && !is_connected && !has_called { &[] } else { &self.addresses }
-    }
 }
 
-/// The standard library doesn't tell a name that is gone from a name server that is down.
 fn ask_system(host: &str) -> io::Result<Vec<SocketAddr>> {
-    let hints = AddrInfoHints { socktype: SockType::Stream.into(), ..AddrInfoHints::default() };
-    match getaddrinfo(Some(host), None, Some(hints)) {
-        Ok(found) => found.map(|entry| Ok(entry?.sockaddr)).collect(),
-        Err(error) if matches!(error.kind(), LookupErrorKind::NoName | LookupErrorKind::NoData) => {
-            Err(io::Error::new(io::ErrorKind::NotFound, io::Error::from(error)))
-        }
-        Err(error) => Err(io::Error::other(io::Error::from(error))),
-    }
+    Ok((host, 0).to_socket_addrs()?.collect())
 }
 
 #[cfg(test)]
@@ -203,35 +160,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_from_before_the_start_counts_only_if_the_name_server_fails() {
+    fn an_address_from_before_the_start_counts_only_if_the_lookup_fails() {
         let [old, new]: [SocketAddr; 2] = [1, 2].map(|last| ([127, 0, 0, last], 0).into());
         for (answer, expected) in [
             (Ok(vec![new]), vec![new]),
-            (Err(io::ErrorKind::NotFound.into()), vec![]),
+            (Err(io::ErrorKind::NotFound.into()), vec![old]),
             (Err(io::Error::other("no name server")), vec![old]),
         ] {
             let mut name = Name { earlier: vec![old], ..Name::default() };
             name.record(answer);
-            assert_eq!(name.usable(), expected);
+            assert_eq!(name.addresses, expected);
         }
-    }
-
-    #[test]
-    fn the_address_of_a_removed_name_is_only_used_while_its_host_is_connected_or_calls() {
-        let mut name = Name::default();
-        name.record(ask_system("127.0.0.1"));
-        assert_eq!(name.addresses.len(), 1);
-
-        let connection = name.in_use.clone();
-        name.record(Err(io::ErrorKind::NotFound.into()));
-        assert_eq!(name.usable().len(), 1);
-
-        drop(connection);
-        name.record_call([127, 0, 0, 2].into());
-        assert_eq!(name.usable(), []);
-
-        name.record_call([127, 0, 0, 1].into());
-        assert_eq!(name.usable().len(), 1);
     }
 
     #[test]
@@ -249,7 +188,7 @@ mod tests {
 
         for (answer, expected) in [(None, "no name server"), (Some(1), "127.0.0.1"), (None, "127.0.0.1")] {
             *ANSWER.lock() = answer;
-            assert_eq!(found(), expected);
+            assert_eq!((found().as_str(), names.has_failed("zk1")), (expected, answer.is_none()));
         }
 
         let mut hanging = ANSWER.lock();

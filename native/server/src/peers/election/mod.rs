@@ -10,6 +10,7 @@ mod first_start;
 mod peer;
 mod place;
 mod reach;
+mod stranger;
 
 pub use first_start::await_members;
 
@@ -30,6 +31,7 @@ use place::Place;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use stranger::MemberList;
 use tokio::net::TcpStream;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::timeout;
@@ -72,13 +74,16 @@ impl Peers {
 
     /// Sets the addresses of the peers, and the one that this server states to them.
     fn update(&self, servers: &BTreeMap<ServerId, ServerLine>) {
+        let place = |line: &ServerLine| Place { host: line.host.clone(), port: line.election_port };
+        *self.rules.members.lock() = MemberList(servers.iter().map(|(id, line)| (*id, place(line))).collect());
+
         for (id, line) in servers {
             if *id == self.rules.me {
                 *self.rules.initial.lock() = initial_message(*id, line);
             } else {
                 // An observer is hardly ever called, but its certificate is checked against its name.
                 HOST_NAMES.prepare(&line.host);
-                self.put(*id, Place { host: line.host.clone(), port: line.election_port });
+                self.put(*id, place(line));
             }
         }
     }
@@ -126,6 +131,7 @@ impl Election {
         let rules = Rules {
             me: cfg.id,
             initial: Arc::new(Mutex::new(initial_message(cfg.id, own))),
+            members: Arc::default(),
             connect_timeout: cfg.timeouts.connect_timeout,
             preference: cfg.ip_preference,
             handshake_timeout: cfg.timeouts.handshake_timeout,
@@ -295,7 +301,6 @@ async fn greet(stream: TcpStream, remote: SocketAddr, peers: &Peers) -> Result<(
             "election port: server {from} connected from {remote}; connecting back, since the server with the larger \
              id opens the connection"
         );
-        HOST_NAMES.record_call(&peer.listed_host(), ip);
         peer.call_back(named);
         return Ok(());
     }
@@ -312,7 +317,8 @@ async fn greet(stream: TcpStream, remote: SocketAddr, peers: &Peers) -> Result<(
 
 async fn answer_check(mut channel: Channel, rules: &Rules) -> Result<(), HandshakeError> {
     rules.security.authenticate(&mut channel).await?;
-    link_check::answer(&mut channel, rules.me).await?;
+    let members = rules.members.lock().encode();
+    link_check::answer(&mut channel, rules.me, &members).await?;
     Ok(())
 }
 

@@ -2,13 +2,14 @@
 
 use super::place::{Place, Places, Unreachable};
 use super::reach::Reach;
+use super::stranger::MemberList;
 use crate::net::listen;
 use crate::net::refusals::Refusals;
 use crate::peers::channel::{Channel, Reader, Writer};
 use crate::peers::link_check::{self, CheckError, Link, MARK};
 use crate::peers::peer_security::{HandshakeError, PeerSecurity, expect_message, within};
 use crate::support::addresses::IpPreference;
-use crate::support::host_names::{HOST_NAMES, InUse};
+use crate::support::host_names::HOST_NAMES;
 use crate::support::task;
 use bytes::{Bytes, BytesMut};
 use parking_lot::Mutex;
@@ -16,6 +17,7 @@ use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use tokio::net::TcpStream;
 use tokio::sync::Notify;
 use tokio::task::AbortHandle;
 use tokio::time::{sleep, timeout, timeout_at};
@@ -69,6 +71,8 @@ pub struct Rules {
     pub me: ServerId,
     /// The first message on a connection. It changes with this server's address.
     pub initial: Arc<Mutex<Bytes>>,
+    /// The members, as this server lists them.
+    pub members: Arc<Mutex<MemberList>>,
     /// How long a connection attempt may take.
     pub connect_timeout: Duration,
     /// Which address of a name is tried first.
@@ -147,7 +151,6 @@ struct Connection {
     remote: Option<IpAddr>,
     task: AbortHandle,
     wake: Arc<Notify>,
-    _host: InUse,
 }
 
 /// Checks whether the peer still responds on a connection.
@@ -171,10 +174,6 @@ impl Peer {
             reach: Reach::new(id),
             failed_checks: Refusals::new(),
         }
-    }
-
-    pub fn listed_host(&self) -> String {
-        self.places.lock().listed.host.clone()
     }
 
     /// Whether this is the configured address.
@@ -243,7 +242,7 @@ impl Peer {
         })
     }
 
-    async fn ask(&self, place: &Place, greeting: &[u8], rules: &Rules) -> Result<(), CheckError> {
+    async fn ask(&self, place: &Place, greeting: &[u8], rules: &Rules) -> Result<Channel, CheckError> {
         let stream = place.connect(rules.preference, CHECK_TIMEOUT).await.map_err(|_| CheckError::NoAnswer)?;
         listen::tune(&stream, KEEPALIVE_TIMEOUT);
         link_check::ask(&rules.security, &place.host, stream, greeting, self.id).await
@@ -306,7 +305,7 @@ impl Peer {
             self.places.lock().name(place);
             return true;
         }
-        let is_there = listed.connect(rules.preference, rules.connect_timeout.min(STABLE_CONNECTION_AGE)).await.is_ok();
+        let is_there = self.connect(&listed, rules.connect_timeout.min(STABLE_CONNECTION_AGE), rules).await.is_ok();
         let connected = self.slot.lock().connection.as_ref().and_then(|connection| connection.remote);
         if is_there && connected.is_some_and(|other| other != remote) {
             return false;
@@ -418,7 +417,7 @@ impl Peer {
         let to_try = self.places.lock().to_try(rules.connect_timeout);
         let mut failed = None;
         for (place, limit) in to_try {
-            match place.connect(rules.preference, limit).await {
+            match self.connect(&place, limit, rules).await {
                 Ok(stream) => {
                     listen::tune(&stream, KEEPALIVE_TIMEOUT);
                     let initial = rules.initial.lock().clone();
@@ -435,11 +434,34 @@ impl Peer {
         Err(failed.unwrap_or_else(|| Unreachable::Refused(self.places.lock().listed.clone())))
     }
 
+    /// Connects to `place`, unless its name doesn't resolve and a stranger has its last address.
+    async fn connect(&self, place: &Place, limit: Duration, rules: &Rules) -> Result<TcpStream, Unreachable> {
+        let stream = place.connect(rules.preference, limit).await?;
+        if !HOST_NAMES.has_failed(&place.host) || self.slot.lock().answers_checks == Some(false) {
+            return Ok(stream);
+        }
+
+        match timeout(CHECK_TIMEOUT, self.is_stranger(place, stream, rules)).await {
+            Ok(Ok(true) | Err(CheckError::OtherServer(_))) => return Err(Unreachable::Stranger(place.host.clone())),
+            Ok(Ok(false)) => {}
+            // Apache's server answers no check, and must still be reached.
+            Ok(Err(why)) => debug!("election port: can't tell who has the last address of {place}: {why}"),
+            Err(_) => debug!("election port: can't tell who has the last address of {place}: there is no answer"),
+        }
+        place.connect(rules.preference, limit).await
+    }
+
+    async fn is_stranger(&self, place: &Place, stream: TcpStream, rules: &Rules) -> Result<bool, CheckError> {
+        listen::tune(&stream, KEEPALIVE_TIMEOUT);
+        let mut channel = link_check::ask(&rules.security, &place.host, stream, &MARK, self.id).await?;
+        let theirs = MemberList::read(&mut channel).await.map_err(HandshakeError::from)?;
+        Ok(rules.members.lock().is_unrelated_to(&theirs, self.id))
+    }
+
     /// Uses a new connection instead of the current one.
     pub fn keep(self: &Arc<Self>, channel: Channel, deliver: Arc<Deliver>) {
         let Channel { reader, writer, received, remote } = channel;
         let remote = remote.map(|address| address.ip().to_canonical());
-        let host = HOST_NAMES.mark_in_use(&self.listed_host());
         // After a refusal, only a notification shows that the peer accepts this server.
         if !self.slot.lock().was_refused {
             self.reach.succeeded();
@@ -475,7 +497,7 @@ impl Peer {
                 }
             }
         });
-        slot.connection = Some(Connection { number, since, remote, task: task.abort_handle(), wake, _host: host });
+        slot.connection = Some(Connection { number, since, remote, task: task.abort_handle(), wake });
         self.connected.notify_waiters();
     }
 

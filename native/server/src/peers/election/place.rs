@@ -85,6 +85,12 @@ pub enum Unreachable {
     /// There was no response.
     #[error("no response from {0}; check that the machine is running and that no firewall blocks the port")]
     Silent(Place),
+    /// The host name can't be resolved, and another server has its last address.
+    #[error(
+        "can't resolve the host name {0}, and another server answers at its last address; check the name, or remove \
+         this member"
+    )]
+    Stranger(String),
     /// Another error.
     #[error("{0}: {1}")]
     Failed(Place, String),

@@ -447,7 +447,7 @@ async fn accept<Q: Send + 'static>(listener: Listener, shared: Arc<Shared<Q>>, s
             let handshake = async {
                 let Some(mut channel) = shared.security.accept(stream).await? else { return Ok(None) };
                 shared.security.authenticate(&mut channel).await?;
-                match link_check::answer(&mut channel, shared.me).await {
+                match link_check::answer(&mut channel, shared.me, &[]).await {
                     Ok(false) => Ok(Some(channel)),
                     // A learner may give up before its first packet.
                     Ok(true) | Err(_) => Ok(None),
