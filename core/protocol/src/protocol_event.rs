@@ -162,7 +162,7 @@ pub enum ProtocolEvent {
     ContainerRemoved { path: String },
     /// A request exceeded the quota on `path`. Reported at most once a minute for each quota.
     QuotaExceeded { path: String, excess: Excess, refused: bool },
-    /// The leader sent a wrong digest for this transaction, because of a known bug in Apache's leader.
+    /// The tree has another digest than this transaction. Apache's leader may have made it, so that proves nothing.
     #[serde(rename = "foretold-wrongly")]
     DigestMismatchExplained { zxid: Zxid },
     /// A reconfiguration was proposed. Until it is committed, decisions need a quorum of both configurations.
@@ -262,7 +262,8 @@ impl fmt::Display for ProtocolEvent {
             ProtocolEvent::DigestMismatchExplained { zxid } => {
                 write!(
                     f,
-                    "ignored a wrong digest from the leader at {zxid} (known ZooKeeper bug with containers, the root or full counters)"
+                    "ignored a wrong digest from the leader at {zxid}, since those of Apache ZooKeeper are often wrong. \
+                     Under such a leader, this server copies its data once, when the quorum can spare it"
                 )
             }
             ProtocolEvent::ConfigProposed { version, voters, observers } => {

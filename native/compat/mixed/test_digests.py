@@ -6,7 +6,7 @@ import struct
 import unittest
 from unittest import mock
 
-from mixed import MixedTest, become, zebu
+from mixed import MixedTest, become, kind_of, wait_for, zebu
 
 import callers
 from raw import CONTAINER, CREATE_CONTAINER, EPHEMERAL, RawClient, create_record, frame, string
@@ -113,6 +113,48 @@ class Digests(MixedTest):
         ensemble.start()
         self.same_trees()
         self.assertEqual(self.wrong_digests(), {})
+
+    @mock.patch.dict(os.environ, JAVA_TOOL_OPTIONS="-Dfile.encoding=GBK")
+    def test_followers_copy_the_data_of_a_leader_with_another_charset_once(self):
+        ensemble = self.led_by_the_last("zebu", "zebu", "apache")
+        apache = ensemble.leader()
+        followers = [server for server in ensemble.servers.values() if server is not apache]
+        client = ensemble.client(apache)
+        epoch = client.create("/配置", include_data=True)[1].czxid >> 32
+
+        def copies(server):
+            return len(list(server.folder.glob("version-2/replaced-by.*")))
+
+        before = [copies(server) for server in followers]
+        for server, known in zip(followers, before):
+            wait_for("the follower has set its data aside", lambda: client.set("/配置", b"") and copies(server) > known)
+        ensemble.all_serve()
+        self.assertEqual(client.set("/配置", b"x").mzxid >> 32, epoch, "the leader has lost its quorum")
+        self.same_trees()
+        for server, known in zip(followers, before):
+            self.assertEqual(copies(server), known + 1)
+            self.assertGreater(int(server.monitored()["zk_digest_mismatches_count"]), 1)
+            self.assertEqual(server.log.read_text().count("ignored a wrong digest"), 1)
+
+        # A Zebu leader later sends these transactions to a follower that has missed them.
+        behind, ahead = followers
+        behind.stop()
+        client.set("/配置", b"missed")
+        client.stop()
+        apache.stop()
+        behind.start()
+        wait_for("Zebu leads", lambda: kind_of(ensemble.leader()) == "zebu")
+        ensemble.client(behind).set("/配置", b"with digests in UTF-8")
+
+        for server in (behind, ahead):
+            server.stop()
+        for server in ensemble.servers.values():
+            zebu("data", "verify", server.folder)
+            zebu("backup", server.folder / "all.snapshot", "--from", server.folder)
+        become(apache, "zebu")
+        ensemble.start()
+        self.same_trees()
+        self.assertEqual(ensemble.log_lines("data tree digest mismatch", "digest mismatch at"), [])
 
 
 if __name__ == "__main__":

@@ -14,6 +14,7 @@
 #[cfg(feature = "checkpoint")]
 mod checkpoint;
 mod create2_in_multi;
+mod digests;
 mod liveness;
 mod local;
 mod local_state;
@@ -240,6 +241,10 @@ impl<R: ReadStore> Server<R> {
 
     /// Lets the service process the events of the consensus part until there are no more.
     fn finish_step(&mut self, now: Now, fx: &mut Effects) {
+        if let Some(since) = self.service.digests.differ_since {
+            let mut state_machine = ServiceStateMachine { service: &mut self.service, store: &mut self.store, now };
+            self.peer.copy_leader_once(since, now, fx, &mut state_machine);
+        }
         loop {
             if let Some(event) = self.peer.next_event() {
                 self.service.on_event(&mut self.peer, &mut self.store, now, event, fx);

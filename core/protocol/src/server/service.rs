@@ -4,6 +4,7 @@
 //! the leader. The server that received the write answers it when it applies the transaction, which carries the session
 //! and the client's request number.
 
+use super::digests::Digests;
 use super::local_state::LocalState;
 use super::proposal_buffer::ProposalBuffer;
 use super::refusals::Refusals;
@@ -18,7 +19,6 @@ use crate::protocol_event::ProtocolEvent;
 use crate::rng::Rng;
 use crate::status::Deadline;
 use crate::time::{Instant, Now};
-use crate::tree::digest_tolerance::DigestTolerance;
 use crate::tree::{Tree, path};
 use crate::wire::client::{ConnectRequest, ConnectResponse, Outcome};
 use crate::zab::Peer;
@@ -173,7 +173,8 @@ pub struct Service {
     /// Digests up to here are not compared: the log may be replayed over a snapshot taken while the tree was changing.
     /// `None` until the end of that part is known, which is when a server has joined its leader.
     pub(super) fuzzy_upto: Option<Zxid>,
-    pub(super) digest_tolerance: DigestTolerance,
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) digests: Digests,
 }
 
 impl Service {
@@ -201,7 +202,7 @@ impl Service {
             compacted: None,
             fault: None,
             fuzzy_upto: None,
-            digest_tolerance: DigestTolerance::default(),
+            digests: Digests::default(),
         }
     }
 
@@ -276,11 +277,6 @@ impl Service {
     pub(super) fn replaced(&mut self, applied: Zxid) {
         self.applied = applied;
         self.fuzzy_upto = None;
-        self.digest_tolerance = DigestTolerance::default();
-    }
-
-    pub(super) fn can_check_digest(&self, zxid: Zxid) -> bool {
-        self.fuzzy_upto.is_some_and(|upto| zxid > upto)
     }
 
     pub(super) fn fail(&mut self, why: HaltReason) {

@@ -1,12 +1,12 @@
 //! Connects consensus with the service: applies committed transactions to the data tree.
 
+use super::digests::Digests;
 use super::read_store::ReadStore;
 use super::service::Service;
 use crate::config::Ensemble;
 use crate::effect::{Effect, Effects, HaltReason, ToClient};
-use crate::id::Zxid;
+use crate::id::{Epoch, Zxid};
 use crate::lineage::OldestZnodes;
-use crate::protocol_event::ProtocolEvent;
 use crate::time::Now;
 use crate::tree::{Tree, path};
 use crate::wire::op::OpCode;
@@ -65,23 +65,12 @@ impl<R: ReadStore> StateMachine for ServiceStateMachine<'_, R> {
             Err(e) => return self.fail(format!("committed transaction {zxid} can't be decoded: {e}")),
         };
         let (applied, fired) = self.store.apply_txn(&txn);
-        if !applied.diverged || self.service.config.ignore_digests {
-            // Apache's leader sends no digest with a failed write. The error in its digests goes on after that.
-            if txn.digest.is_some() {
-                self.service.digest_tolerance.on_match(zxid);
+        if applied.diverged {
+            if let Err(why) = self.service.on_digest_mismatch(zxid, self.now.mono, fx) {
+                return self.service.fail(why);
             }
-        } else {
-            let tolerance = &mut self.service.digest_tolerance;
-            let is_reported = tolerance.has_wrapped();
-            // A leader's own digests are always right.
-            let explained = self.store.read(|state| tolerance.explains(&txn, &state.tree));
-            if explained && self.service.lead.is_none() {
-                if !is_reported {
-                    fx.report(|| ProtocolEvent::DigestMismatchExplained { zxid });
-                }
-            } else if self.service.can_check_digest(zxid) {
-                return self.service.fail(HaltReason::Diverged(zxid));
-            }
+        } else if txn.digest.is_some() {
+            self.service.digests.differ_since = None;
         }
         for (conn, event) in fired {
             fx.push(Effect::ToClient { conn, msg: ToClient::Event(event) });
@@ -102,6 +91,10 @@ impl<R: ReadStore> StateMachine for ServiceStateMachine<'_, R> {
             let bodies = history.after(committed).filter_map(|entry| entry.txn.get(TxnHeader::SIZE..));
             self.store.read(|state| state.tree.preload_with_data(bodies));
         }
+    }
+
+    fn leader_changed(&mut self, epoch: Epoch, is_apache: bool) {
+        self.service.digests = Digests::of_leader(epoch, is_apache);
     }
 
     fn confirm_before(&mut self, zxid: Zxid, fx: &mut Effects) {

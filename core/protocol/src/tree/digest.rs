@@ -6,7 +6,7 @@
 //! the parent in every create and delete.
 //!
 //! Apache's server encodes the path in Java's default charset. That is UTF-8, but up to Java 17 it is ASCII if the
-//! process has no locale. Zebu writes digests with UTF-8, and accepts both.
+//! process has no locale. Zebu writes digests with UTF-8, and accepts both. It can't compute those of other charsets.
 
 #[cfg(target_arch = "wasm32")]
 use super::crc32::Hasher;
@@ -89,6 +89,16 @@ impl Sum {
     /// Whether a digest from a leader or a file is this one, in either charset.
     pub fn matches(self, digest: i64) -> bool {
         digest == self.utf8 || digest == self.ascii()
+    }
+
+    /// Whether a path has characters outside ASCII. Then the same nodes have yet another digest in GBK or Latin-1.
+    pub fn depends_on_charset(self) -> bool {
+        self.ascii_offset != 0
+    }
+
+    /// Whether a digest from a leader or a file can't be that of these nodes, in any charset.
+    pub fn contradicts(self, digest: i64) -> bool {
+        !self.matches(digest) && !self.depends_on_charset()
     }
 }
 

@@ -5,10 +5,10 @@
 //!
 //! * Apache's server writes a snapshot while the tree changes. The digests only match once the replay has passed all
 //!   transactions that are partly in it.
-//! * Apache's leader can send wrong digests while its pipeline is busy. Not all of them can be explained, since the
-//!   cause may lie before the snapshot. So a mismatch within an epoch doesn't count if a later digest matches.
+//! * Apache's leader sends wrong digests after some writes, and a log doesn't say who led. Within an epoch the zxids show
+//!   every gap. So there a mismatch only counts while no digest has shown that the snapshot belongs to the log.
+//! * Apache's digests depend on Java's charset. So no mismatch counts while a path has characters outside ASCII.
 
-use super::digest_tolerance::DigestTolerance;
 use super::{Touched, Tree, digest};
 use crate::disk::snapshot::SnapshotDigest;
 use crate::id::{Epoch, Zxid};
@@ -25,6 +25,8 @@ pub struct DigestMismatch {
     pub after: Zxid,
     /// Whether an earlier digest of the log has matched, which shows that the snapshot is the right one.
     pub follows_match: bool,
+    /// Whether a later digest has matched, which shows that the znodes are right again.
+    pub precedes_match: bool,
 }
 
 impl DigestMismatch {
@@ -47,11 +49,13 @@ impl core::error::Error for DigestMismatch {}
 pub struct DigestCheck {
     /// The tree may contain parts of later transactions, up to the end of this epoch.
     fuzzy_in: Option<Epoch>,
-    tolerance: DigestTolerance,
+    /// The last transaction of which the snapshot says that it may contain a part.
+    finished_at: Zxid,
     last_checked: Zxid,
     matches: u64,
     agrees: Option<bool>,
     mismatch: Option<DigestMismatch>,
+    differs_from: Option<Zxid>,
 }
 
 impl DigestCheck {
@@ -59,16 +63,17 @@ impl DigestCheck {
     pub fn new(tree: &Tree, stored: Option<SnapshotDigest>) -> DigestCheck {
         let zxid = tree.applied();
         let stored = stored.filter(|stored| stored.version == digest::VERSION && stored.tree != 0);
-        let agrees = stored.map(|stored| stored.zxid <= zxid && tree.sum().matches(stored.tree));
+        let agrees = stored.and_then(|stored| agrees_with_snapshot(tree, stored));
         let finished_at = stored.map_or(zxid, |stored| stored.zxid.max(zxid));
 
         DigestCheck {
             fuzzy_in: (agrees != Some(true)).then_some(finished_at.epoch()),
-            tolerance: DigestTolerance::default(),
+            finished_at,
             last_checked: zxid,
             matches: 0,
             agrees,
             mismatch: None,
+            differs_from: None,
         }
     }
 
@@ -83,22 +88,38 @@ impl DigestCheck {
         }
 
         let after = core::mem::replace(&mut self.last_checked, zxid);
-        if !diverged {
-            self.on_match(zxid);
-        } else if !self.tolerance.explains(txn, tree) {
-            self.on_mismatch(DigestMismatch { zxid, after, follows_match: self.matches > 0 });
+        if diverged {
+            let mismatch = DigestMismatch { zxid, after, follows_match: self.matches > 0, precedes_match: false };
+            self.on_mismatch(tree, mismatch);
+        } else {
+            self.on_match();
         }
     }
 
-    fn on_match(&mut self, zxid: Zxid) {
-        self.tolerance.on_match(zxid);
+    fn on_match(&mut self) {
         self.matches += 1;
-        (self.fuzzy_in, self.agrees) = (None, Some(true));
+        (self.fuzzy_in, self.agrees, self.differs_from) = (None, Some(true), None);
         // Later writes can hide a gap in the znodes, but sessions and learners would still lack its transactions.
         self.mismatch = self.mismatch.filter(DigestMismatch::begins_epoch);
+        if let Some(mismatch) = &mut self.mismatch {
+            mismatch.precedes_match = true;
+        }
     }
 
-    fn on_mismatch(&mut self, mismatch: DigestMismatch) {
+    fn on_mismatch(&mut self, tree: &Tree, mismatch: DigestMismatch) {
+        if mismatch.zxid < self.finished_at {
+            self.agrees = Some(false);
+            return;
+        }
+
+        let continues_match = mismatch.follows_match && !mismatch.begins_epoch();
+        if continues_match || tree.sum().depends_on_charset() {
+            // The digest may be the wrong one, so it says nothing about the tree.
+            self.differs_from.get_or_insert(mismatch.zxid);
+            self.agrees = None;
+            return;
+        }
+
         self.agrees = Some(false);
         if self.fuzzy_in.is_none_or(|epoch| mismatch.zxid.epoch() > epoch) {
             self.mismatch.get_or_insert(mismatch);
@@ -121,7 +142,12 @@ impl DigestCheck {
         self.mismatch
     }
 
-    /// Whether the tree has the right digest now. `None` if the files have none to compare it with.
+    /// The first of the wrong digests at the end of the log that are no damage.
+    pub fn differs_from(&self) -> Option<Zxid> {
+        self.differs_from
+    }
+
+    /// Whether the tree has the right digest now. `None` if the files have none that can show it.
     pub fn agrees(&self) -> Option<bool> {
         self.agrees
     }
@@ -130,6 +156,14 @@ impl DigestCheck {
     pub fn matches(&self) -> u64 {
         self.matches
     }
+}
+
+/// Whether the tree of a snapshot is the state that its file describes. `None` if its digest can't show that.
+fn agrees_with_snapshot(tree: &Tree, stored: SnapshotDigest) -> Option<bool> {
+    if stored.zxid > tree.applied() || tree.sum().contradicts(stored.tree) {
+        return Some(false);
+    }
+    if tree.sum().matches(stored.tree) { Some(true) } else { None }
 }
 
 #[cfg(test)]
@@ -209,14 +243,41 @@ mod tests {
         }
     }
 
-    #[test]
-    fn a_wrong_digest_within_an_epoch_counts_unless_a_later_one_matches() {
-        let (mut log, trees) = history();
-        log[4].digest = Some(TxnDigest { version: digest::VERSION, tree: 1 });
-        assert_eq!(mismatch(&trees[0], None, &log), None);
-        assert_eq!(mismatch(&trees[0], None, &log[..5]), Some(log[4].header.zxid));
+    const WRONG: Option<TxnDigest> = Some(TxnDigest { version: digest::VERSION, tree: 1 });
 
-        log[4].digest = None;
+    #[test]
+    fn a_wrong_digest_within_an_epoch_is_no_damage_after_a_right_one() {
+        let (mut log, trees) = history();
+        log[4].digest = WRONG;
+        assert_eq!(mismatch(&trees[0], None, &log), None);
         assert_eq!(mismatch(&trees[0], None, &log[..5]), None);
+
+        let (mut check, mut tree) = (DigestCheck::new(&trees[0], None), trees[0].clone());
+        log[..5].iter().for_each(|txn| check.apply(&mut tree, txn));
+        assert_eq!((check.differs_from(), check.agrees()), (Some(log[4].header.zxid), None));
+        check.apply(&mut tree, &log[5]);
+        assert_eq!((check.differs_from(), check.agrees()), (None, Some(true)));
+    }
+
+    #[test]
+    fn a_snapshot_after_which_no_digest_matches_does_not_belong_to_the_log() {
+        let (log, trees) = history();
+        let other = Tree::read_body(trees[1].write_body(), trees[4].applied()).expect("a tree");
+        assert_eq!(mismatch(&other, stored(&other), &log[4..6]), Some(log[4].header.zxid));
+    }
+
+    #[test]
+    fn digests_in_an_unknown_charset_are_no_damage() {
+        let (mut log, _) = history();
+        log[2].body = create("/配置", false, 2);
+        log[2..].iter_mut().for_each(|txn| txn.digest = WRONG);
+
+        let mut tree = Tree::new();
+        for (at, txn) in log.iter().enumerate() {
+            let by_apache = stored(&tree).map(|stored| SnapshotDigest { tree: 1, ..stored });
+            assert_eq!(mismatch(&tree, stored(&tree), &log[at..]), None, "{at}");
+            assert_eq!(DigestCheck::new(&tree, by_apache).agrees(), if at > 2 { None } else { Some(false) });
+            tree.apply(txn);
+        }
     }
 }

@@ -16,7 +16,6 @@ mod defragmentation;
 pub mod digest;
 mod digest_check;
 mod digest_log;
-pub(crate) mod digest_tolerance;
 mod former_acls;
 mod loader;
 pub mod node;

@@ -22,6 +22,7 @@ mod growth;
 #[doc(hidden)]
 pub mod history;
 pub mod leader;
+mod leader_copy;
 mod leaderless;
 pub mod learner;
 mod member_lists;
@@ -168,6 +169,7 @@ impl Peer {
             lost_history: None,
             slow_discoveries: 0,
             overruled_members: None,
+            leader_copy: Default::default(),
             edition,
             contained_in: None,
             shared_before: None,

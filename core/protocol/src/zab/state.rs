@@ -13,6 +13,7 @@ use crate::wire::notification::Vote;
 use crate::wire::peer::{Forwarded, PeerMsg};
 use crate::zab::disk_lag::DiskLag;
 use crate::zab::history::{Entry, History};
+use crate::zab::leader_copy::LeaderCopy;
 use crate::zab::peer_info::PeerInfo;
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -32,6 +33,10 @@ pub trait StateMachine {
     /// The uncommitted entries of `history` will probably be applied soon. Only a hint, to load what they need.
     fn look_ahead(&self, history: &History) {
         let _ = history;
+    }
+    /// This server has promised `epoch` to another one, which may run Apache ZooKeeper.
+    fn leader_changed(&mut self, epoch: Epoch, is_apache: bool) {
+        let _ = (epoch, is_apache);
     }
     /// Called while leading, before the COMMIT of `zxid` is sent. A quorum has acknowledged `zxid`, which confirms that
     /// this server was the leader when it proposed it.
@@ -156,6 +161,9 @@ pub struct PeerState {
     /// The newest members in the history at the start, if the configuration files had others.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) overruled_members: Option<Ensemble>,
+    /// The copy of an Apache leader's state after a digest mismatch.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) leader_copy: LeaderCopy,
     /// The rules that apply.
     #[cfg_attr(feature = "checkpoint", serde(default = "Edition::unnamed"))]
     pub(super) edition: Edition,

@@ -3,6 +3,7 @@
 use crate::config_file::ServerLine;
 use crate::context::trace_mask::{self, TraceMask};
 use crate::context::{OwnerRequest, ServerContext, role};
+use crate::net::refusals::Refusals;
 use crate::owner::latency::LatencyTracker;
 use crate::owner::peer_addresses::PeerAddresses;
 use crate::owner::snapshot_schedule::SnapshotSchedule;
@@ -26,6 +27,9 @@ use zebu_protocol::wire::notification::ServerState;
 use zebu_protocol::wire::peer::PeerMsg;
 use zebu_protocol::zab::Peer;
 use zebu_protocol::zab::sync::HistoryFault;
+
+/// Every transaction of an Apache leader may have a wrong digest.
+static WRONG_DIGESTS: Refusals = Refusals::new();
 
 /// Where the core's effects go.
 pub struct Outputs {
@@ -198,6 +202,9 @@ pub(super) fn carry_out(
 
 /// What the core knows about the data that a record with this zxid replaces.
 fn old_data(peer: &Peer, record: &Record, zxid: Zxid) -> OldData {
+    if matches!(record, Record::Install { .. }) && peer.replaces_differing_data(zxid) {
+        return OldData::Differing;
+    }
     if matches!(record, Record::Install { .. }) && peer.is_contained_in_state(zxid) {
         return OldData::Contained;
     }
@@ -230,9 +237,8 @@ fn log_note(note: &ProtocolEvent, mask: &TraceMask) {
         | ProtocolEvent::ConfigActivated { .. }
         | ProtocolEvent::LeadershipTransferred { .. }
         | ProtocolEvent::SessionExpired { .. } => info!("{note}"),
-        ProtocolEvent::QuotaExceeded { .. }
-        | ProtocolEvent::DigestMismatchExplained { .. }
-        | ProtocolEvent::ConfigRejected { .. } => warn!("{note}"),
+        ProtocolEvent::QuotaExceeded { .. } | ProtocolEvent::ConfigRejected { .. } => warn!("{note}"),
+        ProtocolEvent::DigestMismatchExplained { .. } => WRONG_DIGESTS.log(note),
         ProtocolEvent::VoteAdopted { .. }
         | ProtocolEvent::CandidateGivenUp { .. }
         | ProtocolEvent::RoundJoined { .. }

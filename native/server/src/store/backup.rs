@@ -52,7 +52,7 @@ pub enum Consistency {
     Exact,
     /// No: Apache's server wrote it while the tree changed.
     Fuzzy,
-    /// The file has no digest.
+    /// The file has no digest, or one that may be of an unknown charset.
     Unknown,
 }
 
@@ -126,8 +126,8 @@ impl Backup {
         }
         let consistency = match end.digest.filter(|stored| stored.version == digest::VERSION && stored.tree != 0) {
             Some(stored) if sum.matches(stored.tree) => Consistency::Exact,
-            Some(_) => Consistency::Fuzzy,
-            None => Consistency::Unknown,
+            Some(stored) if sum.contradicts(stored.tree) => Consistency::Fuzzy,
+            Some(_) | None => Consistency::Unknown,
         };
         let acls = acl_keys.len() as u64;
         Ok(Backup { file, modified_ms, znode_bytes, acls, zxid, digest: sum.utf8(), znodes, sessions, consistency })

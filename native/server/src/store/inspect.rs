@@ -199,6 +199,8 @@ pub struct StartFacts {
     pub digests: u64,
     /// The first transaction with a digest mismatch that counts.
     pub diverged: Option<Zxid>,
+    /// The first of the wrong digests at the end of the log that prove nothing.
+    pub differs_from: Option<Zxid>,
     /// The error of the start, if that mismatch is damage of this disk.
     pub refusal: Option<RecoveryError>,
     /// What is wrong instead, if `digest.enabled=false` lets the server start.
@@ -285,8 +287,9 @@ pub fn start(folders: &Folders, cfg: RecoveryCfg) -> Result<StartFacts, StartErr
         return Err(RecoveryError::EpochBehindLog { dir, last, accepted: epochs.0 }.into());
     }
 
-    let (digests, diverged) = (check.matches(), check.mismatch().map(|mismatch| mismatch.zxid));
-    let (refusal, ignored_damage) = match reader.check_digests(check.mismatch()) {
+    let mismatch = check.mismatch().filter(|mismatch| !reader.disproves(mismatch));
+    let (digests, diverged) = (check.matches(), mismatch.map(|mismatch| mismatch.zxid));
+    let (refusal, ignored_damage) = match reader.check_digests(mismatch) {
         Ok(()) => (None, None),
         Err(damage) if cfg.check_digests => (Some(damage), None),
         Err(damage) => (None, Some(damage.fact())),
@@ -299,6 +302,7 @@ pub fn start(folders: &Folders, cfg: RecoveryCfg) -> Result<StartFacts, StartErr
         epochs,
         digests,
         diverged,
+        differs_from: check.differs_from(),
         refusal,
         ignored_damage,
         torn,

@@ -40,6 +40,7 @@ pub fn install(snapshot_dir: &Path, log_dir: &Path, state: Begun, old: OldData) 
     match old {
         OldData::Contained if is_intact => {}
         OldData::SharedUpto(shared) if is_intact => replaced_files::keep_proposals(snapshot_dir, log_dir, shared)?,
+        OldData::Differing => keep_what_fits(snapshot_dir, log_dir, &state)?,
         OldData::Contained | OldData::SharedUpto(_) | OldData::Unknown => {
             keep_old_files(snapshot_dir, log_dir, &state)?
         }

@@ -69,8 +69,7 @@ pub enum RecoveryError {
     Missing { dir: PathBuf, last: Zxid, missing: Zxid },
     /// The snapshot and the log don't result in the data that the leader had.
     #[error(
-        "{dir}: {mismatch}: a log file is missing, or the snapshot doesn't belong to this log. {ADVICE}. If Apache \
-         ZooKeeper wrote this log, first see \"Characters outside ASCII\" in docs/migration.md",
+        "{dir}: {mismatch}: a log file is missing, or the snapshot doesn't belong to this log. {ADVICE}",
         dir = dir.display()
     )]
     Digest { dir: PathBuf, mismatch: DigestMismatch },
@@ -348,20 +347,24 @@ impl LogReader {
 
     /// Decides whether a mismatch in the transactions that were read is damage of this disk.
     pub fn check_digests(&self, mismatch: Option<DigestMismatch>) -> Result<(), RecoveryError> {
-        match mismatch {
-            // Otherwise a leader with damaged data would make all healthy servers give up theirs.
-            Some(mismatch) if self.is_indexed && mismatch.follows_match && mismatch.begins_epoch() => {
-                warn!(
-                    "{}: {mismatch}. No file is missing here, so the leader of epoch {} had other data. Keeping this \
-                     server's data; check that leader with `zebu data verify`",
-                    self.dir.display(),
-                    mismatch.zxid.epoch()
-                );
-                Ok(())
-            }
-            Some(mismatch) => Err(RecoveryError::Digest { dir: self.dir.clone(), mismatch }),
-            None => Ok(()),
+        let Some(mismatch) = mismatch.filter(|mismatch| !self.disproves(mismatch)) else { return Ok(()) };
+
+        // Otherwise a leader with damaged data would make all healthy servers give up theirs.
+        if self.is_indexed && mismatch.follows_match && mismatch.begins_epoch() {
+            warn!(
+                "{}: {mismatch}. No file is missing here, so the leader of epoch {} had other data. Keeping this \
+                 server's data; check that leader with `zebu data verify`",
+                self.dir.display(),
+                mismatch.zxid.epoch()
+            );
+            return Ok(());
         }
+        Err(RecoveryError::Digest { dir: self.dir.clone(), mismatch })
+    }
+
+    /// Whether only the digest was wrong: no file is missing, and a later digest has confirmed the znodes.
+    pub(super) fn disproves(&self, mismatch: &DigestMismatch) -> bool {
+        self.is_indexed && mismatch.precedes_match
     }
 
     /// Fails if the log must have a transaction after the last one and before `next`.

@@ -37,6 +37,8 @@ pub enum OldData {
     Contained,
     /// The lineages show that the leader has the same history up to this transaction.
     SharedUpto(Zxid),
+    /// Its digest differs from the leader's, so it is kept whatever the histories are.
+    Differing,
     /// Only the files can show more.
     Unknown,
 }

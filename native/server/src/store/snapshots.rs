@@ -257,7 +257,7 @@ pub(super) fn load(
 ) -> Result<(DigestCheck, Tree), Unusable> {
     let (tree, SnapshotEnd { digest, .. }) = SnapshotFile::open(path, compression, read_ahead)?.tree(Some(zxid))?;
     // Apache's server writes snapshots while the tree changes, so their digest may belong to another zxid.
-    if digest.is_some_and(|d| d.zxid == zxid && d.tree != 0 && !tree.sum().matches(d.tree)) {
+    if digest.is_some_and(|d| d.zxid == zxid && d.tree != 0 && tree.sum().contradicts(d.tree)) {
         warn!("{}: the snapshot may be damaged (digest mismatch); loading it anyway", path.display());
     }
     Ok((DigestCheck::new(&tree, digest), tree))

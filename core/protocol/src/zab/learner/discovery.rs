@@ -52,6 +52,7 @@ impl Learner {
         }
 
         state.record_company();
+        cx.state_machine.leader_changed(epoch, state.shows_no_identity(self.leader));
         if epoch <= state.accepted {
             return self.repeat_promise(state, conn, epoch, cx);
         }
@@ -59,6 +60,7 @@ impl Learner {
         // This answer counts towards a leader's quorum, so it must contain the true end of the log. Otherwise the
         // leader could be established without transactions that only this server has.
         self.needs_snapshot = false;
+        self.is_copying = false;
         let answer = PeerMsg::AckEpoch { last: state.claimed_last(), current: Some(state.claimed_epoch()) };
         let lsn = state.accept_epoch(epoch, cx.fx);
         self.begin_step(state, cx);

@@ -51,6 +51,9 @@ pub struct Learner {
     /// The log could not be truncated where this leader wanted it. The learner then claims to have an empty log, so
     /// that the leader sends its whole state. Other leaders must not get this claim.
     needs_snapshot: bool,
+    /// The whole state is only wanted because the digests differ: see `zab/leader_copy.rs`.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    is_copying: bool,
     /// The epoch in which the leader says it is established. Set if this server has lost data and must not help to
     /// establish a leader: see `zab/data_loss.rs`.
     required_epoch: Option<Epoch>,
@@ -107,6 +110,16 @@ impl Learner {
         }
     }
 
+    /// A learner that has just left its leader, and will ask it for its whole state.
+    pub(super) fn for_copy(state: &PeerState, leader: ServerId, now: Instant) -> Learner {
+        Learner {
+            step: LearnerPhase::Pausing { until: now + RETRY },
+            needs_snapshot: true,
+            is_copying: true,
+            ..Learner::dialling(state, leader, state.current, now)
+        }
+    }
+
     fn dialling(state: &PeerState, leader: ServerId, vote_epoch: Epoch, now: Instant) -> Learner {
         let more = if state.config.skip_finalize_wait { state.config.finalize_wait } else { Duration::ZERO };
         let more = u32::try_from(more.as_millis() / RETRY.as_millis()).unwrap_or(0);
@@ -119,6 +132,7 @@ impl Learner {
             max_tries: TRIES.saturating_add(more),
             deadline: now + state.config.init_time(),
             needs_snapshot: false,
+            is_copying: false,
             required_epoch: state.integrity.is_lost().then_some(vote_epoch),
             announced_config: None,
             joined_under: state.members.committed.version(),

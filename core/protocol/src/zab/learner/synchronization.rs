@@ -84,9 +84,14 @@ impl Learner {
     ) -> Result<(), Refusal> {
         debug_assert!(epoch <= state.accepted, "only a leader with a promise may change the history");
         check_epoch(zxid, epoch)?;
+        if self.is_copying && zxid < state.history.last() {
+            // Apache's leader commits before it applies. This state lacks what it may have committed with this server.
+            return self.request_snapshot(conn, cx);
+        }
 
         cx.fx.report(|| ProtocolEvent::Syncing { kind: SyncKind::Snap, zxid });
         self.install(state, zxid, body, cx)?;
+        state.leader_copy.installed = self.is_copying.then_some(zxid);
         self.needs_snapshot = false;
         self.step = LearnerPhase::Receiving { conn, epoch, commit_point: zxid };
         Ok(())

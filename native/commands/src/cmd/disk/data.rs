@@ -163,6 +163,12 @@ fn start_text(start: &Result<StartFacts, StartError>) -> String {
              other data",
             show::hex(zxid)
         );
+    } else if let Some(zxid) = start.differs_from {
+        text += &format!(
+            "\nthe digests differ from transaction {} on. That is normal if Apache ZooKeeper led then; if Zebu did, \
+             see \"Find the server with wrong data\" in docs/operations.md",
+            show::hex(zxid)
+        );
     }
     text
 }
@@ -183,6 +189,7 @@ fn start_json(start: &Result<StartFacts, StartError>) -> Value {
             "treeDigest": start.tree.digest(),
             "digestsThatAgree": start.digests,
             "diverged": start.diverged.map(show::hex),
+            "digestsDifferFrom": start.differs_from.map(show::hex),
             "doubt": start.possible_damage,
             "wouldCut": start.torn.as_ref().map(|(path, end)| json!({ "file": path.display().to_string(), "end": show::end_json(end) })),
         }),

@@ -325,7 +325,9 @@ impl LogWriter {
 
         match old {
             OldData::SharedUpto(_) => replaced_files::keep_proposals(snapshot_dir, &self.dir, to)?,
-            OldData::Contained | OldData::Unknown => replaced_files::keep_tail(snapshot_dir, &self.dir, to)?,
+            OldData::Contained | OldData::Differing | OldData::Unknown => {
+                replaced_files::keep_tail(snapshot_dir, &self.dir, to)?
+            }
         }
         log_index::end_at(&self.dir, to)?;
 

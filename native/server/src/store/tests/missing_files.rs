@@ -131,6 +131,28 @@ fn a_leader_with_other_data_does_not_make_complete_files_count_as_damaged() {
 }
 
 #[test]
+fn wrong_digests_that_apaches_leader_may_have_sent_are_no_damage() {
+    for wrong in [&[1][..], &[2], &[3], &[2, 3]] {
+        let (disk, mut tree) = three_epochs();
+        let mut records = epoch_of(4, &mut tree);
+        for record in &mut records {
+            if let Record::Txn { zxid, txn } = record
+                && wrong.contains(&zxid.counter())
+            {
+                let digest = Some(TxnDigest { version: 2, tree: 1 });
+                *txn = Txn { digest, ..Txn::decode(txn.clone()).expect("valid") }.encode();
+            }
+        }
+        disk.run(records);
+
+        let start = inspect::start(&disk.folders(), RecoveryCfg::default()).expect("starts");
+        assert_eq!((start.diverged, start.differs_from.is_some()), (None, wrong.contains(&3)), "{wrong:?}");
+        assert_eq!(disk.last(), Ok(at(4, 3)), "{wrong:?}");
+        assert_eq!(as_member(&disk).integrity, DiskIntegrity::Intact, "{wrong:?}");
+    }
+}
+
+#[test]
 fn synced_records_that_a_failed_write_destroyed_are_damage() {
     let (disk, _, places) = three();
     let mut log = LogWriter::new(&disk.dir(), 4096, 0, true, Duration::from_secs(60));

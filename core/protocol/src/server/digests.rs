@@ -1,0 +1,48 @@
+//! Decides what a wrong digest means.
+//!
+//! With each transaction, the leader sends the digest that it expects the tree to have afterwards. That of a Zebu leader
+//! is always right, so a server whose tree has another one must stop. That of Apache's leader proves nothing: it depends
+//! on Java's charset, and clients can make it wrong with some ordinary writes. Such a mismatch is only counted, and the
+//! server takes the leader's data once: see `zab/leader_copy.rs`.
+
+use super::service::Service;
+use crate::effect::{Effects, HaltReason};
+use crate::id::{Epoch, Zxid};
+use crate::protocol_event::ProtocolEvent;
+use crate::time::Instant;
+
+/// What is known about the digests of the leaders.
+#[derive(Clone, Debug, Default)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
+pub(super) struct Digests {
+    /// Digests of this epoch and earlier ones may come from Apache's server.
+    unproven_upto: Epoch,
+    /// Since when none of the present leader's digests has matched.
+    pub(super) differ_since: Option<Instant>,
+}
+
+impl Digests {
+    /// Begins with the leader of `epoch`. Nothing shows who led the earlier epochs that it may send from its log.
+    pub(super) fn of_leader(epoch: Epoch, is_apache: bool) -> Digests {
+        let unproven_upto = if is_apache { epoch } else { Epoch(epoch.0.saturating_sub(1)) };
+        Digests { unproven_upto, differ_since: None }
+    }
+}
+
+impl Service {
+    /// The tree has another digest than the transaction `zxid` that was just applied. An error stops the server.
+    pub(super) fn on_digest_mismatch(&mut self, zxid: Zxid, now: Instant, fx: &mut Effects) -> Result<(), HaltReason> {
+        // A snapshot of Apache's server may already contain parts of the next transactions.
+        let may_be_ahead = self.fuzzy_upto.is_none_or(|upto| zxid <= upto);
+        if may_be_ahead || self.config.ignore_digests {
+            return Ok(());
+        }
+        if zxid.epoch() > self.digests.unproven_upto {
+            return Err(HaltReason::Diverged(zxid));
+        }
+
+        self.digests.differ_since.get_or_insert(now);
+        fx.report(|| ProtocolEvent::DigestMismatchExplained { zxid });
+        Ok(())
+    }
+}
