@@ -217,19 +217,20 @@ class RemovedFiles(BackupTest):
         self.restore(ensemble, leader.folder / "newest")
         self.assert_has(ensemble, expected)
 
-    def test_a_restarted_server_shows_no_old_tree_in_read_only_mode(self):
+    def test_a_restarted_server_shows_its_whole_log_in_read_only_mode(self):
         ensemble = self.new(**READ_ONLY).start()
         last = ensemble.leader()
         self.fill(ensemble)
+        expected = znodes(ensemble, last)
         self.leave_alone(ensemble, last)
-        wait_for("it serves reads", lambda: last.mode() == "read-only")
 
         last.stop()
-        known = len(last.log.read_text())
         last.start()
-        last.wait_for_log("no leader for", known)
-        self.assertNotEqual(last.mode(), "read-only")
-        self.assertIn("with --from", self.zebu(*backup_command(last), "--allow-stale", code=1))
+        wait_for("it serves reads", lambda: last.mode() == "read-only")
+        self.zebu(*backup_command(last), "--allow-stale")
+        last.stop()
+        self.restore(ensemble, last.folder / "rescue")
+        self.assert_has(ensemble, expected)
 
     def test_acls_hold_without_a_leader_and_after_a_restart(self):
         ensemble = self.new().start()

@@ -7,6 +7,7 @@
 
 use super::read_store::ReadStore;
 use super::service::{OwnSync, Service, Waiting, close, refuse};
+use super::state_machine::ServiceStateMachine;
 use crate::config::LocalSessions;
 use crate::effect::{CloseReason, Effect, Effects, Serving, ToClient};
 use crate::error::ZkError;
@@ -60,7 +61,13 @@ impl Service {
 
     /// Starts read-only service after the server has looked for a leader long enough, and ends it when a leader is
     /// found.
-    pub(super) fn update_read_only<R: ReadStore>(&mut self, peer: &Peer, store: &mut R, now: Now, fx: &mut Effects) {
+    pub(super) fn update_read_only<R: ReadStore>(
+        &mut self,
+        peer: &mut Peer,
+        store: &mut R,
+        now: Now,
+        fx: &mut Effects,
+    ) {
         if !self.rules().read_only {
             return;
         }
@@ -73,6 +80,10 @@ impl Service {
         }
         self.local.looking_since.get_or_insert(now.mono);
         if self.read_only_at().is_some_and(|at| at <= now.mono) {
+            if !self.has_had_leader() {
+                // Nobody can say how much of the log is committed. Apache's server shows all of it too.
+                peer.apply_recovered_log(fx, &mut ServiceStateMachine { service: self, store, now });
+            }
             let serving = Serving { role: ServerState::Looking, epoch: peer.epoch(), leader: ServerId::NONE };
             self.start_serving(serving, fx);
         }

@@ -18,13 +18,8 @@ pub(super) struct LocalState {
     /// While leading: global sessions that were closed. A late write of such a session must not pass for one of a local
     /// session at another server.
     pub closed: Closed,
-    /// The state was copied from a server that was not an established leader, so it may contain transactions that are
-    /// never committed. It is not shown to clients before this server leads or has joined a leader. After a restart
-    /// this is recognised by a promised epoch that has not started. It is not recognised if the server was stopped
-    /// between NEWLEADER and UPTODATE, so read-only service may then show such a state.
-    ///
-    /// The same holds after a start with transactions outside the tree. They may never be committed, and without them
-    /// the tree may be months old. And it holds for an empty disk, which may have replaced one with data.
+    /// The state may be incomplete, so it is not shown to clients before this server leads or has joined a leader. That
+    /// holds for a snapshot whose sync has not ended, and for an empty disk, which may have replaced one with data.
     pub is_state_unconfirmed: bool,
 }
 

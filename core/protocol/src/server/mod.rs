@@ -178,8 +178,7 @@ impl<R: ReadStore> Server<R> {
     ) -> Server<R> {
         let Recovered { accepted, current, tree, snapshot, replayed, entries, integrity } = recovered;
         let mut service = Service::new(&config, seed, now);
-        service.local.is_state_unconfirmed =
-            accepted > current || integrity != DiskIntegrity::Intact || !entries.is_empty();
+        service.local.is_state_unconfirmed = integrity != DiskIntegrity::Intact;
         service.count_replayed(replayed);
         let history = History::new(snapshot, entries);
         ServiceStateMachine { service: &mut service, store: &mut store, now }.replace(tree);
@@ -253,7 +252,7 @@ impl<R: ReadStore> Server<R> {
             }
         }
         self.service.renew_reserve(&self.peer);
-        self.service.update_read_only(&self.peer, &mut self.store, now, fx);
+        self.service.update_read_only(&mut self.peer, &mut self.store, now, fx);
         self.service.answer_syncs(&self.store, &self.peer, fx);
         self.service.maybe_compact(&self.peer, fx);
         if let Some(why) = self.service.take_fault() {

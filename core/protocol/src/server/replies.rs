@@ -126,7 +126,8 @@ impl Service {
     // ---- snapshots ----
 
     pub(super) fn maybe_compact(&mut self, peer: &Peer, fx: &mut Effects) {
-        if self.compacting || self.serving.is_none() {
+        // The next leader may have the end of a tentative tree removed, which a snapshot doesn't allow.
+        if self.compacting || self.serving.is_none() || peer.is_tree_tentative() {
             return;
         }
         // Recordings and saved runs of other drivers have the earlier thresholds.

@@ -279,6 +279,11 @@ impl Service {
         self.fuzzy_upto = None;
     }
 
+    /// Whether this server has led or joined a leader since its tree was loaded.
+    pub(super) fn has_had_leader(&self) -> bool {
+        self.fuzzy_upto.is_some()
+    }
+
     pub(super) fn fail(&mut self, why: HaltReason) {
         self.fault.get_or_insert(why);
     }

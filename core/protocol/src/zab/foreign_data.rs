@@ -42,7 +42,11 @@ impl PeerState {
 
     /// Compares the lineages of all peers with this server's, which may have grown since the last time.
     pub(super) fn compare_lineages(&mut self, state_machine: &dyn StateMachine) {
-        if let Some(lineage) = self.lineage.as_mut().filter(|lineage| lineage.oldest.at < self.history.committed()) {
+        // Znodes that may never be committed are no facts.
+        if !self.is_tree_tentative
+            && let Some(lineage) = &mut self.lineage
+            && lineage.oldest.at < self.history.committed()
+        {
             lineage.oldest = state_machine.oldest_znodes();
         }
         let Some(own) = self.present_lineage() else { return };

@@ -42,6 +42,7 @@ pub mod sync;
 #[cfg(test)]
 mod tests;
 mod unreachable;
+mod whole_log;
 
 use crate::collections::BTreeMap;
 use crate::config::{BrokenRule, Config, Ensemble, Membership, Reconfig};
@@ -170,6 +171,7 @@ impl Peer {
             slow_discoveries: 0,
             overruled_members: None,
             leader_copy: Default::default(),
+            is_tree_tentative: false,
             edition,
             contained_in: None,
             shared_before: None,

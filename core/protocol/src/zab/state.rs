@@ -164,6 +164,9 @@ pub struct PeerState {
     /// The copy of an Apache leader's state after a digest mismatch.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) leader_copy: LeaderCopy,
+    /// The tree may contain transactions that are never committed. See `whole_log.rs`.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) is_tree_tentative: bool,
     /// The rules that apply.
     #[cfg_attr(feature = "checkpoint", serde(default = "Edition::unnamed"))]
     pub(super) edition: Edition,
@@ -276,6 +279,7 @@ impl PeerState {
                 self.activate(*next, cx);
             }
         }
+        self.is_tree_tentative = false;
         self.record_commit(upto, cx.state_machine);
         self.history.trim(self.config.commit_log_count, self.synced);
     }

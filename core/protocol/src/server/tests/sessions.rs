@@ -486,15 +486,63 @@ fn read_only_servers_accept_only_some_clients() {
     );
 }
 
-/// Transactions that a leader sends before it is established may never be committed. A server that has copied them must
-/// not show them before there is a leader, even after a restart.
 #[test]
-fn uncommitted_state_is_not_served() {
+fn a_restarted_server_serves_its_whole_log_read_only_and_later_drops_what_was_not_committed() {
+    for is_committed in [false, true] {
+        let rules = ServiceRules { read_only: true, local_sessions: LocalSessions::On, ..ServiceRules::default() };
+        let mut net = Net::with(3, 0, rules);
+        net.run(Duration::from_secs(3));
+        assert_eq!(net.leader(), 3);
+        let session = net.connect(3, 1, None).session;
+        net.write(3, 1, session, 1, &create("/kept", 0), OpCode::Create).unwrap();
+        net.write(3, 1, session, 2, &create("/last", 0), OpCode::Create).unwrap();
+        (1..=3).for_each(|id| net.kill(id));
+        if !is_committed {
+            for id in [1, 2] {
+                net.disks.get_mut(&ServerId(id)).unwrap().entries.pop();
+            }
+        }
+        let shown = |net: &Net| ["/kept", "/last"].map(|path| net.server(3).store().0.tree.exists(path));
+
+        net.start(3);
+        net.run(Duration::from_secs(5));
+        assert!(net.server(3).service().is_read_only());
+        assert_eq!(shown(&net), [true, true]);
+
+        net.hold(3);
+        [1, 2].into_iter().for_each(|id| net.start(id));
+        net.run(Duration::from_secs(30));
+        net.leader();
+        net.release(3, 0);
+        net.run(Duration::from_secs(90));
+        assert_eq!(net.server(3).service().serving().map(|serving| serving.role), Some(ServerState::Following));
+        assert_eq!((shown(&net), net.server(3).peer().is_tree_tentative()), ([true, is_committed], false));
+    }
+}
+
+#[test]
+fn a_server_that_has_served_its_log_read_only_can_lead() {
+    let mut net = without_leader(LocalSessions::On);
+    net.kill(1);
+    net.disks.get_mut(&ServerId(2)).unwrap().entries.pop();
+    net.start(1);
+    net.run(Duration::from_secs(5));
+    assert!(net.server(1).service().is_read_only());
+
+    net.start(2);
+    net.run(Duration::from_secs(5));
+    assert_eq!(net.leader(), 1);
+    assert!(net.server(2).store().0.tree.exists("/kept"));
+}
+
+/// The snapshot of a sync that has not ended may be incomplete, and an empty disk may have replaced one with data.
+#[test]
+fn incomplete_state_is_not_served() {
     use crate::wire::notification::{Notification, Vote};
     use crate::wire::peer::PeerMsg;
     use DiskIntegrity::{Empty, Intact};
     for (snap, accepted, integrity, expected) in
-        [(false, 0, Intact, true), (true, 0, Intact, false), (false, 1, Intact, false), (false, 0, Empty, false)]
+        [(false, 0, Intact, true), (true, 0, Intact, false), (false, 1, Intact, true), (false, 0, Empty, false)]
     {
         let ensemble = Net::new(3, 0).ensemble;
         let mut config = Config::new(ServerId(1), ensemble);

@@ -444,8 +444,9 @@ impl Checks {
     pub(crate) fn check_server(&mut self, index: usize, processes: &[Process]) {
         let process = &processes[index];
         let Some(server) = &process.server else { return };
-        // Without serving clients, a server may still have to remove transactions.
-        if server.service().serving().is_none() {
+        // Without serving clients, a server may still have to remove transactions. So may one that serves
+        // read-only after a restart.
+        if server.service().serving().is_none() || server.peer().is_tree_tentative() {
             return;
         }
         let own = &server.peer().state().history;
