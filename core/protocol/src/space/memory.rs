@@ -13,9 +13,11 @@ const MARK: u64 = 80;
 /// Above this share, the data doesn't grow even if it was larger before.
 const LAST_MARK: u64 = 90;
 
+/// Above this share, a server that the others can do without steps aside. It needs the rest to come back.
+const FULL_MARK: u64 = 92;
+
 /// Above this share, large updates are refused too. Even a shorter value needs a new block, and the old one leaves a gap.
-/// A server that the others can do without steps aside.
-const FULL_MARK: u64 = 94;
+const UPDATE_MARK: u64 = 94;
 
 /// Above this share, there is no reserve for small writes.
 const NO_RESERVE_MARK: u64 = 97;
@@ -43,6 +45,11 @@ pub(super) struct Outlook {
     pub headroom: u64,
 }
 
+/// By how many bytes the data can grow until the memory is full.
+pub(super) fn free_for_data(resident: u64, limit: u64) -> u64 {
+    (limit / 100 * FULL_MARK).saturating_sub(resident)
+}
+
 impl MemoryWatch {
     /// `data` is any number that grows with the memory of the tree; `None` while the tree may be incomplete.
     pub fn outlook(&mut self, resident: u64, limit: u64, data: Option<u64>) -> Outlook {
@@ -63,7 +70,7 @@ impl MemoryWatch {
 
         let restriction = if is_full && resident >= limit / 100 * NO_RESERVE_MARK {
             Some(Restriction::AllButDeletes)
-        } else if is_full {
+        } else if is_full && resident >= limit / 100 * UPDATE_MARK {
             Some(Restriction::LargeUpdates)
         } else if are_gaps_full || is_at_last_mark {
             Some(Restriction::Growth)
@@ -114,10 +121,8 @@ mod tests {
     #[test]
     fn the_peak_of_a_start_is_no_shortage() {
         let mut watch = MemoryWatch::default();
-        assert!(
-            !watch.outlook(950, 1000, None).restriction.is_some()
-                && !watch.outlook(950, 1000, Some(300)).restriction.is_some()
-        );
+        assert_eq!(watch.outlook(950, 1000, None).restriction, None);
+        assert_eq!(watch.outlook(950, 1000, Some(300)).restriction, None);
 
         watch.settle();
         assert!(watch.outlook(950, 1000, Some(300)).restriction.is_some());

@@ -67,8 +67,9 @@ pub struct Room {
     pub data: DataSize,
     /// The free bytes on the disk of the log.
     pub free_for_log: u64,
-    /// By how many bytes the data can grow and still be stored. `u64::MAX` if that is unknown.
-    pub free_for_data: u64,
+    /// By how many bytes the data can grow and still fit on the disk, and into the memory. `u64::MAX` if that is unknown.
+    pub growth_on_disk: u64,
+    pub growth_in_memory: u64,
     /// The bytes of memory that it may still take.
     pub free_memory: u64,
     /// It asks for a transaction that changes nothing. Two snapshots of one zxid count as one for a purge, so an idle
@@ -84,7 +85,8 @@ impl Default for Room {
             full: None,
             data: DataSize::default(),
             free_for_log: u64::MAX,
-            free_for_data: u64::MAX,
+            growth_on_disk: u64::MAX,
+            growth_in_memory: u64::MAX,
             free_memory: u64::MAX,
             wants_transaction: false,
         }
@@ -100,10 +102,10 @@ impl Room {
 
     /// What this server lacks to follow a leader with this much data.
     pub(crate) fn lacks_for(&self, data: DataSize) -> Option<Resource> {
-        if data.in_memory().saturating_sub(self.data.in_memory()) > self.free_memory {
+        if data.in_memory().saturating_sub(self.data.in_memory()) > self.growth_in_memory {
             return Some(Resource::Memory);
         }
-        if data.bytes.saturating_sub(self.data.bytes) > self.free_for_data {
+        if data.bytes.saturating_sub(self.data.bytes) > self.growth_on_disk {
             return Some(Resource::Disk);
         }
 

@@ -2,7 +2,7 @@
 
 use super::cleanup::Cleanup;
 use super::disk::{Disk, Outlook, SnapshotAdvice};
-use super::memory::MemoryWatch;
+use super::memory::{self, MemoryWatch};
 use super::{DataSize, Resource, Restriction, Room};
 use crate::time::Instant;
 use alloc::vec::Vec;
@@ -59,7 +59,8 @@ impl Planner {
             full,
             data,
             free_for_log: disks.last().map_or(u64::MAX, Disk::free_bytes),
-            free_for_data: free_for_data(measured),
+            growth_on_disk: growth_on_disk(measured),
+            growth_in_memory: memory::free_for_data(resident, memory_limit),
             free_memory: memory_limit.saturating_sub(resident),
             wants_transaction: false,
         };
@@ -108,7 +109,7 @@ fn advice(outlooks: &[Outlook]) -> SnapshotAdvice {
     by_rank.into_iter().find(is_given).unwrap_or_default()
 }
 
-fn free_for_data(measured: &Measurement<'_>) -> u64 {
+fn growth_on_disk(measured: &Measurement<'_>) -> u64 {
     // Nobody knows how well data compresses that has not arrived yet.
     if measured.compresses_snapshots {
         return u64::MAX;

@@ -100,15 +100,13 @@ impl fmt::Display for Restriction {
 mod tests {
     use super::*;
 
-    fn sent(shortage: Option<Shortage>) -> Option<Shortage> {
-        Shortage::decode(Shortage::packet_number(shortage))
+    fn packet_number(shortage: Option<Shortage>) -> Zxid {
+        let PeerMsg::Unknown { zxid, .. } = Shortage::packet(shortage) else { panic!("another packet") };
+        zxid
     }
 
-    impl Shortage {
-        fn packet_number(shortage: Option<Shortage>) -> Zxid {
-            let PeerMsg::Unknown { zxid, .. } = Shortage::packet(shortage) else { panic!("another packet") };
-            zxid
-        }
+    fn sent(shortage: Option<Shortage>) -> Option<Shortage> {
+        Shortage::decode(packet_number(shortage))
     }
 
     #[test]
@@ -127,7 +125,7 @@ mod tests {
     #[test]
     fn the_packet_is_that_of_the_last_release() {
         let shortage = |restriction| Some(Shortage { restriction, resource: Resource::Memory, server: ServerId(3) });
-        assert_eq!(Shortage::packet_number(shortage(Restriction::Growth)), Zxid(0x03_02_01));
+        assert_eq!(packet_number(shortage(Restriction::Growth)), Zxid(0x03_02_01));
         assert_eq!(Shortage::decode(Zxid(0x03_02_05)), shortage(Restriction::AllButDeletes));
     }
 }

@@ -19,11 +19,9 @@ use crate::zab::{Peer, Role, StepContext};
 use alloc::vec::Vec;
 use core::time::Duration;
 
-/// How long a short leader waits for the reports of its followers. Drivers measure at least twice in this time.
+/// How long a short server waits before it concludes that the others have room. Drivers measure at least twice in this
+/// time.
 const REPORT_WAIT: Duration = Duration::from_secs(1);
-
-/// How long a learner with a full disk waits for its leader to say that the others have no room either.
-const ANSWER_WAIT: Duration = Duration::from_millis(200);
 
 /// How long a short server leaves an election to the others.
 const HEAD_START: Duration = Duration::from_secs(1);
@@ -113,7 +111,7 @@ impl Peer {
             Resource::Memory => true,
             // Suppose that another program fills the disks of two followers at once. The leader needs one of them, and
             // will say so in a moment. Apache's leader can't say that. Writes to a full disk only wait.
-            Resource::Disk => self.is_known_as_zebu(learner.leader()) && now.since(since) >= ANSWER_WAIT,
+            Resource::Disk => self.is_known_as_zebu(learner.leader()) && now.since(since) >= REPORT_WAIT,
         };
         must_leave.then_some(resource)
     }

@@ -174,7 +174,7 @@ fn a_server_that_has_stepped_aside_returns_when_the_quorum_needs_it() {
 fn a_server_stays_out_while_the_data_does_not_fit() {
     let with_size = |bytes| Room { data: DataSize::new(bytes, 1), ..Room::default() };
     let mut net = Net::measuring(3);
-    net.set_room(1, Room { data: DataSize::new(9000, 1), free_memory: 500, ..full(Resource::Memory) });
+    net.set_room(1, Room { data: DataSize::new(9000, 1), growth_in_memory: 500, ..full(Resource::Memory) });
     assert!(net.takes_growth(2));
 
     for (bytes, serves) in [(20_000, false), (9000, false), (5000, true)] {
