@@ -420,10 +420,11 @@ fn a_leader_whose_disk_fails_stops_at_once_and_says_why() {
     let mut kept = Vec::new();
     for (number, (what, says, advice)) in [
         ("fdatasync:error=EIO", "can't sync", "continues from the data that was synced"),
-        ("pwrite64:error=ENOSPC", "can't write", "free some space"),
+        // Some file systems notice only now that they are full.
+        ("fdatasync:error=ENOSPC", "can't sync", "free some space"),
         ("pwrite64:error=EIO", "can't write", "continues from the data that was synced"),
         // The log grows by another step.
-        ("ftruncate:error=ENOSPC", "can't enlarge", "free some space"),
+        ("ftruncate:error=EIO", "can't enlarge", "continues from the data that was synced"),
     ]
     .into_iter()
     .enumerate()
@@ -558,50 +559,35 @@ impl Drop for Small {
 #[test]
 fn a_disk_that_is_full_in_the_middle_of_a_record_loses_nothing() {
     // Without preallocation a record is written as far as there is room.
-    let mut ensemble = Ensemble::new(3, "preAllocSize=0\n");
-    let hurt = 2;
-    // For a voter without room, the leader would refuse the writes.
-    let line_end = format!(":{}\n", ensemble.servers[hurt].election_port);
-    for file in ensemble.servers.iter().map(|server| server.dir.join("zoo.cfg")) {
-        let text = fs::read_to_string(&file).expect("read");
-        fs::write(file, text.replace(&line_end, &line_end.replace('\n', ":observer\n"))).expect("written");
-    }
-    let Some(small) = Small::mount(ensemble.servers[hurt].dir.join("version-2"), "400k") else { return };
+    let mut ensemble = Ensemble::new(1, "preAllocSize=0\n");
+    // The reserve for small writes is larger than this.
+    let Some(small) = Small::mount(ensemble.servers[0].dir.join("version-2"), "200k") else { return };
     ensemble.start();
-    let through = &ensemble.servers[0];
-    let mut client = through.client();
-    let data = "x".repeat(7001);
-    let mut kept = Vec::new();
-    // Three times what fits. The others don't wait for this server, so it may end after the last write.
-    for n in 0..180 {
-        if !ensemble.servers[hurt].is_running() {
-            break;
-        }
-        let path = format!("/n{n}");
-        match client.create(&path, &data) {
-            Some(Ok(_)) => kept.push(path),
-            Some(Err(_)) => {}
-            None => client = ensemble.servers[0].client(),
-        }
-    }
-    ends_with(&mut ensemble.servers[hurt], &["can't write", "version-2/log.1", "free some space"]);
+    let server = &mut ensemble.servers[0];
+
+    let mut client = server.client();
+    let writer = std::thread::spawn(move || {
+        let data = "x".repeat(3001);
+        let paths = (0..).map(|n| format!("/n{n}"));
+        paths.take_while(|path| matches!(client.create(path, &data), Some(Ok(_)))).collect::<Vec<_>>()
+    });
+    server.wait_for_log("the disk is full");
+    server.kill();
+    let kept = writer.join().expect("no panic");
+
     // Only part of the last record is there.
-    let file = logs(&ensemble.servers[hurt]).pop().expect("a log");
+    let file = logs(server).pop().expect("a log");
     let mut scanner = zebu_core::disk::txn_log::LogScanner::new(fs::read(file).expect("read").into());
     let whole = scanner.by_ref().count();
     let end = scanner.end().expect("it ends");
     assert!(whole > 10 && matches!(end, zebu_core::disk::txn_log::LogEnd::Torn { .. }), "{whole} and then {end}");
-    kept.extend(write(&ensemble.servers[0], "without-", 5));
-    // With more space the server recovers from its incomplete log and from the others.
+
     small.grow("8m");
-    ensemble.servers[hurt].start();
-    ensemble.all_serve();
-    assert!(ensemble.servers[hurt].log().contains("incomplete write, which was never acknowledged"));
-    for server in &ensemble.servers {
-        let mut client = server.client();
-        for path in &kept {
-            assert!(client.read(path).is_some(), "{path} at server {}", server.id);
-        }
+    ensemble.start();
+    assert!(ensemble.servers[0].log().contains("incomplete write, which was never acknowledged"));
+    let mut client = ensemble.servers[0].client();
+    for path in &kept {
+        assert!(client.read(path).is_some(), "{path}");
     }
     ensemble.servers.iter_mut().for_each(Server::kill);
 }

@@ -3,6 +3,7 @@
 import contextlib
 import os
 import pathlib
+import shutil
 import subprocess
 import unittest
 
@@ -20,6 +21,19 @@ def mount_disk(test: unittest.TestCase, folder: pathlib.Path, mib: int) -> None:
     if subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={mib}m", "disk", folder], check=False).returncode:
         test.skipTest("needs the right to mount a file system")
     test.addCleanup(subprocess.run, ["umount", "--lazy", folder], check=True)
+
+
+def fill_disk(server: Server, leave: int) -> None:
+    """Another program takes all but so many bytes of the server's disk, with the file `other`."""
+    folder = server.folder / "version-2"
+    with open(folder / "other", "wb") as other:
+        os.posix_fallocate(other.fileno(), 0, shutil.disk_usage(folder).free - leave)
+
+
+def peak_kib(server: Server) -> int:
+    assert server.process
+    status = pathlib.Path(f"/proc/{server.process.pid}/status").read_text()
+    return int(status.partition("VmHWM:")[2].split()[0])
 
 
 def is_refusing(server: Server) -> bool:

@@ -113,9 +113,9 @@ class DiskSpace(EnsembleTest):
         client = self.ensemble.start().client()
         (disk / "other").unlink()
         wait_for("there is room", lambda: not is_refusing(server))
-        # The interval is far from over, but the disk is small.
+        # The interval is far from over, but the log fills the disk.
         oldest = snapshots(disk)[0]
-        wait_for("the server purges again", lambda: client.set("/data", b"") and not oldest.exists())
+        wait_for("the server purges again", lambda: client.set("/data", bytes(100_000)) and not oldest.exists())
 
 
 def has_logged(place, text):

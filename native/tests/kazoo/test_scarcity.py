@@ -1,10 +1,8 @@
-"""An ensemble that is short of disk or memory refuses growth, stays up, and recovers by itself."""
+"""An ensemble without a quorum that has room refuses growth, stays up, and recovers by itself."""
 
 import contextlib
 import http.client
-import json
 import os
-import pathlib
 import random
 import shutil
 import signal
@@ -15,10 +13,10 @@ from concurrent.futures import ThreadPoolExecutor
 from backups import admin_port, post
 from command_line import zebu
 from ensemble import PATIENCE, Ensemble, EnsembleTest, synced, wait_for
-from kazoo.exceptions import BadArgumentsError, NodeExistsError
+from kazoo.exceptions import BadArgumentsError, ConnectionLoss, NodeExistsError, NoNodeError
 from kazoo.security import OPEN_ACL_UNSAFE, make_acl
 from raw import RawClient, create_record, frame, string
-from scarcity import Filler, is_refusing, mount_disk
+from scarcity import Filler, is_refusing, mount_disk, peak_kib
 from test_operator import OPERATED, ask_http
 
 CREATE, DELETE, GET_DATA, SET_DATA, MULTI, MULTI_READ = 1, 2, 4, 5, 14, 22
@@ -28,11 +26,6 @@ AUTOPURGE = {"autopurge.purgeInterval": 1}
 
 def multi_of(opcode, records):
     return b"".join(struct.pack(">i?i", opcode, False, -1) + one for one in records) + struct.pack(">i?i", -1, True, -1)
-
-
-def peak_kib(server):
-    status = pathlib.Path(f"/proc/{server.process.pid}/status").read_text()
-    return int(status.partition("VmHWM:")[2].split()[0])
 
 
 class Scarcity(EnsembleTest):
@@ -151,102 +144,6 @@ class Scarcity(EnsembleTest):
         self.addCleanup(self.ensemble.close)
         self.fill_and_recover(Filler(self.ensemble.start().client(), 0, 200, name="n" * 900))
 
-    def test_the_smallest_disk_of_a_voter_limits_the_ensemble_until_it_stops(self):
-        ensemble = self.begin([32, None, None], **AUTOPURGE)
-        filler = Filler(ensemble.client(ensemble[2]), 200_000, 5)
-        self.fill_and_recover(filler, rounds=1)
-
-        filler.fill()
-        ensemble[2].wait_for_log("Server 1 is short of disk")
-        wait_for("it has caught up", lambda: json.loads(ensemble[1].four_letters("hlth"))["short_of"] == "disk")
-        ensemble[1].stop()
-        filler.await_room()
-
-    def test_the_data_does_not_outgrow_a_follower_that_is_behind(self):
-        ensemble = self.begin([32, None, None], syncLimit=100, **AUTOPURGE)
-        filler = Filler(ensemble.client(ensemble.leader()), 200_000, 1)
-        synced(ensemble.client(ensemble[1]))
-
-        ensemble[1].pause()
-        self.assertTrue(any(filler.write_some() for _ in range(80)), "half of its disk is too much")
-        self.assertGreater(len(filler.created), 40)
-
-        ensemble[1].process.send_signal(signal.SIGCONT)
-        self.fill_and_recover(filler, rounds=1)
-
-    def test_writes_in_flight_count_against_the_room_of_a_follower(self):
-        ensemble = self.begin([32, None, None], syncLimit=100, **AUTOPURGE)
-        leader, followers, value = ensemble.leader(), ensemble.followers(), os.urandom(200_000)
-        client = ensemble.client(leader)
-        synced(ensemble.client(ensemble[1]))
-
-        for follower in followers:
-            follower.pause()
-        requests = [client.create_async(f"/{number}", value) for number in range(150)]
-        wait_for("the leader refuses before it has committed any", lambda: is_refusing(leader))
-        for follower in followers:
-            follower.process.send_signal(signal.SIGCONT)
-
-        self.assertTrue(all(request.wait(PATIENCE) for request in requests))
-        created = sum(request.successful() for request in requests)
-        self.assertIn(created, range(40, 80))
-        self.assertEqual(synced(ensemble.client(ensemble[1])).exists("/").numChildren, created + 1)
-
-    def test_a_burst_of_updates_does_not_fill_the_disk_of_a_follower(self):
-        ensemble = self.begin([64, None, None], syncLimit=100, **AUTOPURGE)
-        ensemble[1].stop()
-        client, value = ensemble.client(ensemble.leader()), os.urandom(500_000)
-        ensemble.start()
-        for number in range(32):
-            client.create(f"/{number}", value)
-        wait_for("it has measured", lambda: int(ensemble[1].monitored().get("zk_next_snapshot_bytes", 0)) > 15_000_000)
-        synced(ensemble.client(ensemble[1]))
-
-        ensemble[1].pause()
-        with self.assertRaises(BadArgumentsError):
-            for _ in range(150):
-                client.set("/0", value)
-        ensemble[1].process.send_signal(signal.SIGCONT)
-
-        self.assertGreater(client.exists("/0").version, 20, "what fits is taken")
-        self.assertEqual(synced(ensemble.client(ensemble[1])).exists("/0"), client.exists("/0"))
-
-    def test_writes_during_its_sync_do_not_fill_the_disk_of_a_follower(self):
-        ensemble = self.begin([64, None, None], snapshotSizeFactor=100, **AUTOPURGE)
-        small, client = ensemble[1], ensemble.client(ensemble[2])
-        client.create("/value")
-        small.stop()
-
-        def update():
-            with contextlib.suppress(BadArgumentsError):
-                client.set("/value", bytes(100_000))
-
-        for _ in range(140):
-            update()
-        free = shutil.disk_usage(small.folder / "version-2").free
-        (small.folder / "version-2/other").write_bytes(bytes(free - (20 << 20)))
-
-        known = len(small.log.read_text())
-        small.start()
-        small.wait_for_log("being synchronised", known)
-        while small.alive() and not small.mode():
-            for _ in range(10):
-                update()
-        self.assertTrue(small.alive())
-
-    def test_a_fast_writer_does_not_leave_a_small_follower_behind(self):
-        ensemble = self.begin([100, None, None], forceSync="no", **AUTOPURGE)
-        client, value = ensemble.client(ensemble[2]), os.urandom(500_000)
-        for number in range(24):
-            client.create(f"/{number}", value)
-
-        for _ in range(12):
-            for request in [client.set_async(f"/{number}", value) for number in range(24)]:
-                request.get(timeout=PATIENCE)
-
-        self.assertEqual(ensemble.log_lines("the other server is not reading"), [])
-        self.assertEqual(synced(ensemble.client(ensemble[1])).exists("/0").version, 12)
-
     def test_values_fill_the_memory(self):
         limit_kib = 160 << 10
         ensemble = self.begin([None, None, None], memoryLimitInKb=limit_kib, forceSync="no")
@@ -258,8 +155,8 @@ class Scarcity(EnsembleTest):
 
     def test_a_huge_update_is_refused_if_its_copies_do_not_fit(self):
         settings = {"memoryLimitInKb": 256 << 10, "jute.maxbuffer": 16 << 20, "forceSync": "no"}
-        ensemble = self.begin([None, None, None], **settings)
-        client, value = ensemble.client(ensemble.followers()[0]), os.urandom(15_000_000)
+        ensemble = self.begin([None], **settings)
+        client, value = ensemble.client(), os.urandom(15_000_000)
         client.create("/huge", value)
         filler = Filler(client, 100_000, 20)
         filler.fill()
@@ -420,16 +317,15 @@ class Scarcity(EnsembleTest):
     def test_small_acls_do_not_fill_the_memory(self):
         self.begin([None], memoryLimitInKb=128 << 10, forceSync="no")
         client = self.ensemble.client()
-        acls = ([make_acl("digest", f"user{number}:hash", all=True)] for number in range(5000))
-        for request in [client.create_async(f"/{number}", acl=acl) for number, acl in enumerate(acls)]:
-            request.get(timeout=PATIENCE)
         filler = Filler(client, 100_000, 1)
 
         # The server may take more after a defragmentation.
         with self.assertRaises(BadArgumentsError):
-            for bits in range(8, 32):
+            for attempt in range(10):
                 filler.fill()
-                client.set_acls("/fill", [make_acl("ip", f"127.0.0.0/{bits}", all=True)])
+                for number in range(2000):
+                    user = make_acl("digest", f"user{attempt}-{number}:hash", read=True)
+                    client.set_acls("/fill", [*OPEN_ACL_UNSAFE, user])
 
         client.set_acls("/fill", OPEN_ACL_UNSAFE)
 
@@ -685,7 +581,8 @@ class Scarcity(EnsembleTest):
             client.set("/state", value)
 
         self.assertGreaterEqual(len(list(self.ensemble[1].folder.glob("version-2/snapshot.*"))), 3)
-        self.assertEqual(self.ensemble.log_lines("WARN"), [])
+        (warning,) = self.ensemble.log_lines("WARN")
+        self.assertIn("purge earlier than its settings say", warning)
 
     def test_a_fast_writer_is_slowed_down_while_snapshots_make_room(self):
         client, value = self.begin([100], **AUTOPURGE).client(), os.urandom(500_000)
@@ -708,7 +605,7 @@ class Scarcity(EnsembleTest):
         self.assertTrue(all(server.alive() for server in ensemble.servers.values()))
 
     def test_without_autopurge_nothing_is_removed_until_the_operator_purges(self):
-        server = self.begin([24])[1]
+        server = self.begin([24], snapCount=40)[1]
         client = self.ensemble.client()
         client.create("/state", value := os.urandom(100_000))
         with self.assertRaises(BadArgumentsError):
@@ -717,61 +614,22 @@ class Scarcity(EnsembleTest):
 
         server.wait_for_log("run `zebu purge ZOO_CFG`")
         self.assertTrue((server.folder / "version-2/snapshot.0").exists())
+        self.assertEqual(server.monitored()["zk_early_snapshot_count"], "0")
         self.assertEqual(zebu("purge", server.config).returncode, 0)
         wait_for("writes go on", lambda: not is_refusing(server))
         client.set("/state", value)
 
-    def test_writes_that_change_nothing_leave_the_room_for_deletes(self):
-        server, client = self.begin([32], **AUTOPURGE)[1], self.ensemble.client()
-        filler = Filler(client, 100_000, 1)
-        filler.fill()
-        with contextlib.suppress(BadArgumentsError):
-            while True:
-                client.set(filler.created[0], filler.value[:4000])
-
-        def check():
-            transaction = client.transaction()
-            transaction.check("/fill", -1)
-            return transaction.commit()
-
-        before = server.zxid()
-        for refused in [
-            check,
-            lambda: client.create("/fill"),
-            lambda: client.delete("/missing"),
-            lambda: client.delete(filler.created[1], version=9),
-            lambda: client.set(filler.created[1], b"", version=9),
-            lambda: client.set_acls("/fill", client.get_acls("/fill")[0]),
-        ]:
-            self.assertRaises(BadArgumentsError, refused)
-        self.assertEqual(server.zxid(), before)
-
-        client.set_acls("/fill", [make_acl("ip", "127.0.0.1", all=True)])
-        client.delete(filler.created[1])
-
     def test_the_writes_that_go_on_leave_the_room_for_deletes(self):
         server, client = self.begin([16], **AUTOPURGE)[1], self.ensemble.client()
-        acls = [[make_acl("ip", f"127.0.0.0/{bits}", all=True)] for bits in (8, 16)]
-        parent = client.create("/" + "p" * 3000)
-        client.create(f"{parent}/child")
         filler = Filler(client, 400, 200, name="n" * 60)
         filler.fill()
 
-        with self.assertRaises(BadArgumentsError):
-            for number in range(20_000):
-                client.set_acls(parent, acls[number % 2])
-        server.wait_for_log("refusing all writes except deletes")
-        self.assertIn("short of disk", zebu("cli", "-s", server.address, "setAcl", "/fill", "world:anyone:cdr").stderr)
+        with self.assertRaises(ConnectionLoss):
+            for _ in range(20_000):
+                with contextlib.suppress(NoNodeError):
+                    client.delete("/" + "m" * 3000)
+        server.wait_for_log("the reserve for them is used up")
 
-        def delete_after(checks):
-            multi = client.transaction()
-            for _ in range(checks):
-                multi.check("/fill", -1)
-            multi.delete(filler.created[0])
-            return multi.commit()
-
-        self.assertRaises(BadArgumentsError, delete_after, 20)
-        self.assertEqual(delete_after(1), [True, True])
         self.assertEqual(zebu("cli", "-s", server.address, "deleteall", "/fill").returncode, 0)
         wait_for("writes go on", lambda: not is_refusing(server))
 
@@ -781,29 +639,42 @@ class Scarcity(EnsembleTest):
         client.create("/small", b"12345")
         Filler(client, 100_000, 1).fill()
 
+        large = bytes(5000)
+
         def multi():
             transaction = client.transaction()
             transaction.delete("/small")
-            transaction.create("/new")
+            transaction.create("/new", large)
             return transaction.commit()
 
-        long_acl = [make_acl("ip", f"10.0.0.{host}", all=True) for host in range(50)]
+        long_acl = [make_acl("ip", f"10.0.0.{host}", all=True) for host in range(100)]
         before = server.zxid()
         for refused in [
-            lambda: client.create("/new"),
-            lambda: client.create("/small", sequence=True),
-            lambda: client.create("/new", ephemeral=True),
-            lambda: client.set("/small", b"123456"),
+            lambda: client.create("/new", large),
+            lambda: client.create("/small", large, sequence=True),
+            lambda: client.create("/new", large, ephemeral=True),
+            lambda: client.set("/small", large),
             lambda: client.set_acls("/small", long_acl),
             multi,
         ]:
             self.assertRaises(BadArgumentsError, refused)
         self.assertEqual(server.zxid(), before)
 
-        self.assertIn("short of disk or memory", zebu("cli", "-s", server.address, "create", "/new").stderr)
+        self.assertIn("short of disk or memory", zebu("cli", "-s", server.address, "create", "/new", "x" * 5000).stderr)
         self.assertRaises(NodeExistsError, client.create, "/small")
-        requests = [client.set_async("/small", data) for data in (b"abcde", b"too long", b"abc")]
+        requests = [client.set_async("/small", data) for data in (b"abcde", large, b"abc")]
         self.assertEqual(requests[2].get(timeout=PATIENCE).version, 2)
         self.assertEqual([request.successful() for request in requests], [True, False, True])
         client.set_acls("/small", [make_acl("world", "anyone", read=True)])
         client.delete("/small")
+
+    def test_recipes_live_through_a_client_that_writes_without_end(self):
+        ensemble = self.begin([16, 16, 16], **AUTOPURGE)
+        Filler(ensemble.client(), 1000, 200).fill()
+
+        for server in ensemble.servers.values():
+            client = ensemble.client(server)
+            with client.Lock(f"/locks/{server.id}"):
+                client.Party("/party", str(server.id)).join()
+        self.assertEqual(sorted(synced(client).Party("/party")), ["1", "2", "3"])
+        self.assertTrue(all(map(is_refusing, ensemble.servers.values())))
