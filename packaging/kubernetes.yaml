@@ -136,7 +136,7 @@ spec:
             failureThreshold: 2
           resources:
             requests: {cpu: 250m, memory: 512Mi}
-            # At 80 % of a limit, the ensemble refuses new data. The volume below is large enough for this one:
+            # At 80 % of a limit, a server takes no more data. The volume below is large enough for this one:
             # limits: {memory: 2Gi}
           securityContext:
             allowPrivilegeEscalation: false
