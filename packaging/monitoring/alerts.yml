@@ -179,7 +179,7 @@ groups:
           severity: warning
         annotations:
           summary: >-
-            The disk of {{ $labels.instance }} has room for less than two snapshots. Below 1.5, new data is refused.
+            The disk of {{ $labels.instance }} has room for less than two snapshots. Below 1.5, this server is short.
       - alert: ZooKeeperMemoryHigh
         expr: |
           process_resident_memory_bytes{job=~"(zebu|zookeeper).*"} / memory_limit_bytes > 0.7
@@ -188,15 +188,23 @@ groups:
           severity: warning
         annotations:
           summary: >-
-            {{ $labels.instance }} uses more than 70% of its memory. At 80%, new data is refused.
-      - alert: ZooKeeperGrowthRefused
+            {{ $labels.instance }} uses more than 70% of its memory. At 80%, this server is short.
+      - alert: ZooKeeperServerShort
         expr: |
           max_over_time(space_short{job=~"(zebu|zookeeper).*"}[2m]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            {{ $labels.instance }} is short of {{ $labels.key }}, so it counts as a failed server. Its log says what to do.
+      - alert: ZooKeeperGrowthRefused
+        expr: |
+          max by (job) (max_over_time(refusing_growth{job=~"(zebu|zookeeper).*"}[2m])) > 0
         labels:
           severity: critical
         annotations:
           summary: >-
-            {{ $labels.instance }} is short of {{ $labels.key }}, so new data is refused. Its log says what to do.
+            {{ $labels.job }} refuses new data, since no quorum has room. Find the short servers with zebu status.
       - alert: ZooKeeperCertificateExpiresSoon
         expr: |
           zebu_certificate_expiry_timestamp_seconds{job=~"(zebu|zookeeper).*"} - time() < 21 * 86400

@@ -46,6 +46,7 @@ HEALTHY = {
     "process_resident_memory_bytes": "60x20",
     "memory_limit_bytes": "100x20",
     "space_short": "0x20",
+    "refusing_growth": "0x20",
     CERTIFICATE: f"{29 * DAY}x20",
     REVOCATION_LIST: f"{2 * DAY}x20",
 }
@@ -88,7 +89,8 @@ CASES = [
     ("DiskSpaceLow DiskAlmostFull", {"disk_free_bytes": "0x20"}),
     ("LittleRoomForSnapshots", {"next_snapshot_bytes": "11x20"}),
     ("MemoryHigh", {"process_resident_memory_bytes": "75x20"}),
-    ("GrowthRefused", {"space_short": "0x18 1 0"}),
+    ("ServerShort", {"space_short": "0x18 1 0"}),
+    ("GrowthRefused", {"refusing_growth": "0x18 1 0"}),
     ("CertificateExpiresSoon", {CERTIFICATE: f"{10 * DAY}x20"}),
     ("CertificateExpiresSoon CertificateExpiring", {CERTIFICATE: f"{DAY}x20"}),
     ("CertificateExpiresSoon CertificateExpiring", {CERTIFICATE: "0x20"}),
