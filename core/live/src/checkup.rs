@@ -2,6 +2,7 @@
 //!
 //! Everybody may ask, as for `srvr`. So the answer has only ids and times, and no hosts or paths.
 
+use crate::standing::Standing;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -47,6 +48,9 @@ pub struct Checkup {
     /// It has too little of this for more data.
     #[serde(default)]
     pub short_of: Option<Resource>,
+    /// `None` from Zebu 0.3.0 and before.
+    #[serde(default)]
+    pub standing: Option<Standing>,
     /// It has `leaderServes=no`.
     #[serde(default)]
     pub refuses_clients_as_leader: bool,

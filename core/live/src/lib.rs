@@ -15,5 +15,6 @@ pub mod client;
 pub mod health;
 pub mod incidents;
 pub mod locks;
+pub mod standing;
 pub mod unknown;
 pub mod znodes;

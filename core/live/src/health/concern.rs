@@ -1,5 +1,6 @@
 //! Why a server doesn't count for a quorum.
 
+use crate::checkup::Resource;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use zebu_protocol::id::ServerId;
@@ -19,8 +20,10 @@ pub enum Concern {
     /// A write has not reached its disk within so many milliseconds.
     DiskWaits(u64),
     DiskFull,
-    /// It is short of disk or memory, and a server that would not refuse new data for it leads or may lead.
+    /// It is short of disk or memory, so it is a failed server for new data.
     NoRoom,
+    /// It has left the service to the others for a lack of this.
+    SteppedAside(Resource),
     DiskFails,
     LacksFiles,
     CannotReach(ServerId),
@@ -63,6 +66,7 @@ impl Concern {
             | Concern::DiskWaits(_)
             | Concern::DiskFull
             | Concern::NoRoom
+            | Concern::SteppedAside(_)
             | Concern::DiskFails
             | Concern::LacksFiles
             | Concern::CannotReach(_)
@@ -117,7 +121,8 @@ impl fmt::Display for Finding {
             Concern::WritesWait(ms) => write!(f, "writes have waited at leader {id} for {:.1} s", seconds(ms)),
             Concern::DiskWaits(ms) => write!(f, "a write has waited {:.1} s for the disk of server {id}", seconds(ms)),
             Concern::DiskFull => write!(f, "the disk of server {id} is full"),
-            Concern::NoRoom => write!(f, "server {id} is short of disk or memory (see its log)"),
+            Concern::NoRoom => write!(f, "server {id} is short of disk or memory, so new data needs the others"),
+            Concern::SteppedAside(resource) => write!(f, "server {id} has stepped aside for a lack of {resource}"),
             Concern::DiskFails => write!(f, "server {id} can't write to its disk (see its log)"),
             Concern::LacksFiles => write!(f, "server {id} has lost files (see its log)"),
             Concern::CannotReach(other) => write!(f, "server {id} can't reach server {other}"),

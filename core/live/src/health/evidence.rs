@@ -2,6 +2,7 @@
 
 use super::{Answer, Caveat, Concern, Finding, Health, ServerHealth, StopVerdict, WriteState};
 use crate::checkup::{Checkup, Disk, Resource, Voters};
+use crate::standing::Standing;
 use std::collections::BTreeMap;
 use zebu_protocol::collections::BTreeSet;
 use zebu_protocol::config::Ensemble;
@@ -28,8 +29,10 @@ pub struct Examined {
     pub sync_us: Option<u64>,
     /// The servers that are in sync with it, if it leads and tells that.
     pub learners: Option<Vec<ServerId>>,
-    /// It has too little of this for more data. It still counts for a quorum, unless a foreign server may lead.
+    /// It has too little of this for more data.
     pub short_of: Option<Resource>,
+    /// `None` unless it runs a Zebu after 0.3.0.
+    pub standing: Option<Standing>,
     /// It has `leaderServes=no`.
     pub refuses_clients_as_leader: bool,
 }
@@ -55,7 +58,8 @@ type Servers = BTreeSet<ServerId>;
 
 impl From<Concern> for Examined {
     fn from(concern: Concern) -> Examined {
-        Examined { concerns: vec![concern], ..Examined::default() }
+        let short_of = if let Concern::SteppedAside(resource) = concern { Some(resource) } else { None };
+        Examined { concerns: vec![concern], short_of, ..Examined::default() }
     }
 }
 
@@ -86,6 +90,7 @@ impl From<&Checkup> for Examined {
             sync_us: checkup.sync_us,
             learners: checkup.learners.clone(),
             short_of: checkup.short_of,
+            standing: checkup.standing,
             refuses_clients_as_leader: checkup.refuses_clients_as_leader,
         }
     }
@@ -94,7 +99,10 @@ impl From<&Checkup> for Examined {
 impl Examined {
     fn serves(&self) -> bool {
         let is_absent = |concern: &Concern| {
-            matches!(concern, Concern::Down | Concern::NoLeader | Concern::NoAnswer | Concern::NotFound)
+            matches!(
+                concern,
+                Concern::Down | Concern::NoLeader | Concern::SteppedAside(_) | Concern::NoAnswer | Concern::NotFound
+            )
         };
         !self.concerns.iter().any(is_absent)
     }
@@ -153,7 +161,7 @@ impl Evidence {
         let serving: Servers = self.servers.iter().filter(|(_, one)| one.serves()).map(|(id, _)| *id).collect();
         match self.concerns(server)[..] {
             [Concern::Down] => serving.is_empty() || (self.leader().is_some() && self.is_quorum(&serving)),
-            [Concern::NoLeader] => serving.is_empty() || self.leader().is_some(),
+            [Concern::NoLeader | Concern::SteppedAside(_)] => serving.is_empty() || self.leader().is_some(),
             _ => false,
         }
     }
@@ -234,14 +242,12 @@ impl Evidence {
             return WriteState::Wait(ms);
         }
 
-        let voters = self.voters();
-        let is_unread = |id: &ServerId| self.concerns(*id).iter().any(|concern| !concern.is_fault());
-        let is_short = |id: &&ServerId| self.servers.get(id).is_some_and(|server| server.short_of.is_some());
-        let refusing_leader = self.leader().filter(|leader| !self.servers[leader].is_foreign());
-        if let Some(short) = refusing_leader.and(voters.iter().find(is_short)) {
-            return WriteState::NoRoom(*short);
+        if let Some(short) = self.refused_for() {
+            return WriteState::NoRoom(short);
         }
 
+        let voters = self.voters();
+        let is_unread = |id: &ServerId| self.concerns(*id).iter().any(|concern| !concern.is_fault());
         match self.leader() {
             None if voters.is_empty() || voters.iter().any(is_unread) && self.spare(Doubt::InFavour).is_some() => {
                 WriteState::Unknown
@@ -252,6 +258,29 @@ impl Evidence {
             Some(_) if self.spare(Doubt::InFavour).is_none() && !self.has_only_latent_faults() => WriteState::Fail,
             Some(_) => WriteState::Unknown,
         }
+    }
+
+    /// The short voter because of which the leader refuses growth.
+    fn refused_for(&self) -> Option<ServerId> {
+        let leader = self.servers.get(&self.leader()?)?;
+        if let Some(standing) = leader.standing {
+            return standing.refusal.map(|lack| lack.server);
+        }
+        if leader.is_foreign() {
+            return None;
+        }
+
+        // Zebu 0.3.0 refuses for any short voter that follows it.
+        let is_short = |server: &Examined| server.short_of.is_some() && server.serves();
+        self.voters().into_iter().find(|id| self.servers.get(id).is_some_and(is_short))
+    }
+
+    /// Whether short servers count for a quorum.
+    ///
+    /// While growth is refused anyway they do, or nobody could restart them with more room. But a foreign server may
+    /// become the leader, which refuses nothing.
+    fn counts_short_servers(&self) -> bool {
+        self.refused_for().is_some() && !self.servers.values().any(Examined::is_foreign)
     }
 
     /// A server with a full disk or without its files may still log some writes. Other lists and handshakes only matter
@@ -363,8 +392,7 @@ impl Evidence {
             concerns = vec![Concern::Behind];
         }
 
-        // Such a leader refuses no write for it, so it has to leave.
-        if server.short_of.is_some() && self.servers.values().any(Examined::is_foreign) {
+        if server.short_of.is_some() && server.serves() && !self.counts_short_servers() {
             concerns.push(Concern::NoRoom);
         }
 

@@ -40,7 +40,7 @@ pub enum WriteState {
     Ready,
     /// They have been waiting for at least so many milliseconds.
     Wait(u64),
-    /// Those that add data are refused, because this voter is short of disk or memory.
+    /// Those that add data are refused, because the voters that have room are no quorum. This one is short.
     NoRoom(ServerId),
     /// There is no leader with a quorum.
     Fail,

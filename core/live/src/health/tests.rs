@@ -1,4 +1,5 @@
 use super::*;
+use crate::standing::{Lack, Standing};
 use zebu_protocol::config::Ensemble;
 
 fn members(count: i64, more: &str) -> Ensemble {
@@ -13,6 +14,7 @@ fn zebu(members: Ensemble) -> Evidence {
         members: vec![members.clone()],
         reaches: members.voters().filter(|other| *other != id).map(|other| (other, true)).collect(),
         refused: Some(Vec::new()),
+        standing: Some(Standing::default()),
         ..Examined::default()
     };
     let servers = members.members().map(|(id, _)| (id, examined(id))).collect();
@@ -34,6 +36,16 @@ fn with(evidence: Evidence, id: i64, concern: Concern) -> Evidence {
 
 fn cut(evidence: Evidence, from: i64, to: i64) -> Evidence {
     changed(evidence, &[from], |server| _ = server.reaches.insert(ServerId(to), false))
+}
+
+fn short(evidence: Evidence, ids: &[i64]) -> Evidence {
+    changed(evidence, ids, |server| server.short_of = Some(Resource::Disk))
+}
+
+/// Three servers that refuse growth, since only the leader has room.
+fn refusing() -> Evidence {
+    let refusal = Some(Lack { server: ServerId(1), resource: Resource::Disk });
+    changed(short(three(), &[1, 2]), &[3], |leader| leader.standing = Some(Standing { refusal, ..Standing::default() }))
 }
 
 /// For each server `y`, `n` or `u`.
@@ -130,13 +142,24 @@ fn a_silent_server_that_the_leader_has_dropped_is_no_spare() {
 }
 
 #[test]
-fn a_voter_without_room_stops_growth_but_counts_for_the_quorum() {
-    let mut evidence = zebu(members(3, ""));
-    evidence.servers.entry(ServerId(2)).or_default().short_of = Some(crate::checkup::Resource::Memory);
-
+fn a_short_voter_is_one_failed_server() {
+    let evidence = short(three(), &[2]);
     let health = evidence.health();
-    assert_eq!((health.writes, health.spare), (WriteState::NoRoom(ServerId(2)), Some(1)));
-    assert!(health.servers[0].caveats.contains(&Caveat::NoRoom(ServerId(2))));
+    assert_eq!((answers(&evidence).as_str(), health.writes, health.spare), ("nyn", WriteState::Ready, Some(0)));
+    assert_eq!(answers(&short(zebu(members(5, "")), &[2])), "yyyyy");
+
+    let aside = changed(three(), &[2], |server| *server = Concern::SteppedAside(Resource::Memory).into());
+    assert_eq!((answers(&aside).as_str(), aside.health().servers[1].short_of), ("nyn", Some(Resource::Memory)));
+}
+
+#[test]
+fn during_a_refusal_each_server_can_be_restarted_with_more_room() {
+    let older_leader = changed(short(three(), &[1]), &[3], |leader| leader.standing = None);
+    for evidence in [refusing(), older_leader] {
+        let health = evidence.health();
+        assert_eq!((answers(&evidence).as_str(), health.writes), ("yyy", WriteState::NoRoom(ServerId(1))));
+        assert!(health.servers[1].caveats.contains(&Caveat::NoRoom(ServerId(1))));
+    }
 }
 
 #[test]
@@ -206,10 +229,8 @@ fn a_leader_that_takes_no_clients_needs_another_server() {
 
 #[test]
 fn beside_apache_a_voter_without_room_does_not_count() {
-    let short = changed(three(), &[1], |server| server.short_of = Some(crate::checkup::Resource::Disk));
-    for apache in [2, 3] {
-        assert_eq!(answers(&changed(short.clone(), &[apache], |server| server.refused = None)), "ynn");
-    }
+    let mixed = changed(refusing(), &[2], |server| (server.refused, server.short_of) = (None, None));
+    assert_eq!(answers(&mixed), "ynn");
 }
 
 #[test]

@@ -5,6 +5,7 @@
 
 use super::leaders::leader_before;
 use super::{CAUSE_MS, Entry, Event, Incident, Kind, TOGETHER_MS, Witness, Writes};
+use crate::standing::Lack;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use zebu_protocol::config::Ensemble;
@@ -31,6 +32,8 @@ pub enum Cause {
     Reconfiguration,
     /// This leader and its followers have lost each other. The fault may be on either side, or between them.
     Contact(ServerId),
+    /// This server has left the service to the others. In an outage, it was the leader.
+    SteppedAside(Lack),
 }
 
 /// All that a cause can rest on.
@@ -53,9 +56,13 @@ impl Observations<'_> {
         }
 
         let leader = leader_before(self.entries, incident.from_ms);
+        if let Some(lack) = self.handover(incident, leader) {
+            return Some(Cause::SteppedAside(lack));
+        }
+
         let has_lasted = |cause: &Cause| match cause {
             Cause::Gone(servers) => !servers.iter().any(|server| self.was_soon_back(*server, incident)),
-            Cause::Disks(_) | Cause::Reconfiguration | Cause::Contact(_) => true,
+            Cause::Disks(_) | Cause::Reconfiguration | Cause::Contact(_) | Cause::SteppedAside(_) => true,
         };
         if let Some(cause) = self.failed_servers(incident, leader).or_else(|| incident.cause.clone().filter(has_lasted))
         {
@@ -71,6 +78,19 @@ impl Observations<'_> {
         } else {
             None
         }
+    }
+
+    /// What the leader lacked, if the outage began because it stepped aside.
+    fn handover(&self, incident: &Incident, leader: Option<ServerId>) -> Option<Lack> {
+        if !incident.is_outage() {
+            return None;
+        }
+        self.around(incident, TOGETHER_MS).iter().find_map(|entry| match entry.event {
+            Event::SteppedAside(resource) if Some(entry.server) == leader => {
+                Some(Lack { server: entry.server, resource })
+            }
+            _ => None,
+        })
     }
 
     /// Whether a sampled leader was elected while the lab had no news of it. The silent servers may have worked well.
@@ -172,7 +192,10 @@ impl Observations<'_> {
                 Event::SessionsExpired { .. }
                 | Event::SlowSync { .. }
                 | Event::Reconfigured { .. }
-                | Event::WritesWaited => {}
+                | Event::WritesWaited
+                | Event::Short(_)
+                | Event::SteppedAside(_)
+                | Event::Refused(_) => {}
             }
         }
         serving

@@ -2,7 +2,8 @@
 //! missing.
 
 use super::leaders::{Leaders, leader_before};
-use super::{AFTERMATH_MS, CAUSE_MS, Entry, Event, Incident, Kind, MAX_SESSIONS, PAUSE_MS, TOGETHER_MS, Writes};
+use super::{AFTERMATH_MS, CAUSE_MS, Cause, Entry, Event, Incident, Kind, MAX_SESSIONS, PAUSE_MS, TOGETHER_MS, Writes};
+use crate::standing::Lack;
 use std::collections::{BTreeMap, BTreeSet};
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 
@@ -75,7 +76,13 @@ impl<'a> Sweep<'a> {
                 let kind = Kind::Reconfiguration { voters: voters.clone(), observers: observers.clone() };
                 self.others.push(moment(kind, entry));
             }
-            Event::Reconfigured { .. } | Event::WritesWaited => {}
+            Event::SteppedAside(resource) => {
+                self.lose(server, entry);
+                if let Some(absence) = self.absence(server) {
+                    absence.cause = Some(Cause::SteppedAside(Lack { server, resource: *resource }));
+                }
+            }
+            Event::Reconfigured { .. } | Event::WritesWaited | Event::Short(_) | Event::Refused(_) => {}
         }
     }
 
@@ -256,7 +263,8 @@ impl<'a> Sweep<'a> {
         }
 
         for election in &mut self.elections {
-            self.others.retain(|other| !is_part_of(other, election, entries));
+            // A leader that has handed over may stay aside for long.
+            self.others.retain(|other| other.cause.is_some() || !is_part_of(other, election, entries));
             let causes = self.others.iter().filter(|other| may_have_caused(other, election));
             if let Some(cause) = causes.min_by_key(|cause| cause.from_ms) {
                 election.first = cause.first.clone();
@@ -304,7 +312,9 @@ fn may_have_caused(other: &Incident, election: &Incident) -> bool {
         | Kind::Started(_)
         | Kind::Stall
         | Kind::Expiry
-        | Kind::SlowSyncs { .. } => false,
+        | Kind::SlowSyncs { .. }
+        | Kind::Short(_)
+        | Kind::Refusal(_) => false,
     };
     is_trouble && (election.from_ms.saturating_sub(CAUSE_MS)..election.first.at_ms).contains(&other.first.at_ms)
 }

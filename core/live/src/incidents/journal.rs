@@ -1,12 +1,14 @@
 //! What one server remembers. Each kind of event has its own limit, so that none pushes out another.
 
-use super::{Load, Witness};
+use super::{Load, Shortage, Witness};
+use crate::checkup::Resource;
+use crate::standing::Lack;
 use serde::{Deserialize, Serialize};
 use zebu_protocol::id::{Epoch, ServerId, SessionId, Zxid};
 use zebu_protocol::protocol_event::StandDown;
 
 /// The most entries of one kind.
-const MAX_ENTRIES: usize = 200;
+pub(super) const MAX_ENTRIES: usize = 200;
 
 /// The most sessions that an entry names.
 const MAX_SESSIONS: usize = 20;
@@ -30,6 +32,9 @@ pub struct Journal {
     /// Whether the last of them goes on.
     #[serde(default)]
     pub is_stalled: bool,
+    /// Oldest first. For the same reason they are no events.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub shortages: Vec<Shortage>,
 }
 
 /// The answer to the command `incidents`.
@@ -103,8 +108,14 @@ pub enum Event {
         voters: Vec<ServerId>,
         observers: Vec<ServerId>,
     },
+
+    // No journal has the rest, which older versions couldn't read.
     /// A [`Stall`] began.
     WritesWaited,
+    /// A [`Shortage`] of each kind began.
+    Short(Resource),
+    SteppedAside(Resource),
+    Refused(Lack),
 }
 
 impl Journal {
@@ -114,8 +125,8 @@ impl Journal {
     /// An empty journal that begins now.
     pub fn new(server: ServerId, now_ms: i64, is_sampled: bool) -> Journal {
         let witness = Witness { server, from_ms: now_ms, to_ms: now_ms, is_sampled };
-        let (entries, terms, stalls) = Default::default();
-        Journal { witness, entries, load: Load::default(), terms, stalls, is_stalled: false }
+        let (entries, terms, stalls, shortages) = Default::default();
+        Journal { witness, entries, load: Load::default(), terms, stalls, is_stalled: false, shortages }
     }
 
     /// Adds an event, and forgets the oldest of its kind if there are too many.
@@ -173,6 +184,8 @@ impl Journal {
         let times = self.entries.iter_mut().flat_map(|entry| entry.since_ms.iter_mut().chain([&mut entry.at_ms]));
         let times = times.chain(self.stalls.iter_mut().flat_map(|stall| [&mut stall.from_ms, &mut stall.to_ms]));
         let times = times.chain(self.terms.iter_mut().flat_map(|(from_ms, to_ms)| [from_ms, to_ms]));
+        let times =
+            times.chain(self.shortages.iter_mut().flat_map(|one| one.to_ms.iter_mut().chain([&mut one.from_ms])));
         times.chain([&mut self.witness.from_ms, &mut self.witness.to_ms])
     }
 }

@@ -6,14 +6,17 @@ mod journal;
 mod leaders;
 mod load;
 mod merging;
+mod shortages;
 #[cfg(test)]
 mod tests;
 
 pub use cause::Cause;
 pub use journal::{Entry, Event, Journal, Journals, Stall};
 pub use load::Load;
+pub use shortages::{Shortage, ShortageKind};
 
 use crate::client::Client;
+use crate::standing::Lack;
 use cause::Observations;
 use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
@@ -30,7 +33,7 @@ const TOGETHER_MS: i64 = 2500;
 /// Trouble this shortly before an election may be its cause.
 const CAUSE_MS: i64 = 15_000;
 
-/// Expiries, slow syncs, or stalls of one cause with shorter pauses are one incident.
+/// Expiries, slow syncs, shortages, or stalls of one cause with shorter pauses are one incident.
 const PAUSE_MS: i64 = 30_000;
 
 /// The most expired sessions that an incident names. Each entry has only a few, so these come from several moments.
@@ -83,7 +86,7 @@ pub struct Incident {
     pub sessions: Vec<Client>,
     pub expired: usize,
     pub first_expiry_ms: Option<i64>,
-    /// Why writes failed or waited, if that was seen.
+    /// Why writes failed or waited, or why a server left, if that was seen.
     #[serde(default)]
     pub cause: Option<Cause>,
 }
@@ -118,6 +121,10 @@ impl Incident {
     pub fn is_outage(&self) -> bool {
         matches!(self.kind, Kind::Election { .. } | Kind::NoLeader)
     }
+
+    fn is_refusal(&self) -> bool {
+        matches!(self.kind, Kind::Refusal(_))
+    }
 }
 
 /// The kinds of incidents.
@@ -144,6 +151,10 @@ pub enum Kind {
         voters: Vec<ServerId>,
         observers: Vec<ServerId>,
     },
+    /// A server had too little disk or memory for more data.
+    Short(Lack),
+    /// The ensemble refused growth, at first because of this server.
+    Refusal(Lack),
 }
 
 /// What an incident meant for writes.
@@ -160,6 +171,8 @@ pub enum Writes {
     Waited,
     /// The servers that were read had no leader for that time. The others may have had one sooner.
     FailedAtMost,
+    /// Those that add data were refused.
+    Refused,
     /// Nobody has seen the end of the previous leader.
     Unknown,
 }
@@ -167,6 +180,11 @@ pub enum Writes {
 impl Chronicle {
     /// The sessions that expired in an incident or shortly after it, as far as they are named, and the number of all.
     pub fn expired_with<'a>(&'a self, incident: &'a Incident) -> (Vec<&'a Client>, usize) {
+        // Neither ends a session.
+        if matches!(incident.kind, Kind::Short(_) | Kind::Refusal(_)) {
+            return (Vec::new(), 0);
+        }
+
         let aftermath = incident.from_ms..=incident.from_ms.saturating_add(AFTERMATH_MS);
         let follows = |other: &&Incident| {
             other.kind == Kind::Expiry && incident.expired == 0 && aftermath.contains(&other.from_ms)
@@ -191,12 +209,13 @@ impl Chronicle {
         let (mut chronicle, mut entries, mut stalls) = (Chronicle::default(), Vec::new(), Vec::new());
         let journals: Vec<&Journal> = journals.collect();
         let now_ms = journals.iter().map(|journal| journal.witness.to_ms).max().unwrap_or(0);
-        for journal in journals {
+        for journal in &journals {
             // Nobody knows how a stall went on after the end of its journal.
             let is_open = journal.is_stalled && now_ms.saturating_sub(journal.witness.to_ms) <= TOGETHER_MS;
             let goes_on = |stall| is_open && Some(stall) == journal.stalls.last();
             stalls.extend(journal.stalls.iter().map(|stall| (journal.witness.server, *stall, goes_on(stall))));
 
+            entries.extend(shortages::steps_aside(journal));
             entries.extend_from_slice(&journal.entries);
             chronicle.load.merge(&journal.load);
             chronicle.witnesses.push(journal.witness);
@@ -212,6 +231,7 @@ impl Chronicle {
             outage.cause = seen.cause(outage);
         }
 
+        incidents.extend(shortages::incidents(&journals, now_ms));
         chronicle.incidents = newest(merging::merge(incidents));
         chronicle
     }

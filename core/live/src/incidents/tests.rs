@@ -1,4 +1,6 @@
 use super::*;
+use crate::checkup::Resource;
+use crate::standing::Standing;
 use zebu_protocol::id::{SessionId, Zxid};
 use zebu_protocol::protocol_event::StandDown;
 
@@ -537,4 +539,62 @@ fn a_hung_disk_is_the_cause_although_the_leader_was_restarted_meanwhile() {
 
     let last = chronicle([two, follower(3, []), restarted].iter()).incidents.remove(0);
     assert_eq!((last.kind, last.cause), (elected(2, 2), Some(Cause::Disks(vec![ServerId(2)]))));
+}
+
+fn lack(id: i64) -> Lack {
+    Lack { server: ServerId(id), resource: Resource::Disk }
+}
+
+/// A server that steps aside at `HOUR`, and then has these events.
+fn aside(id: i64, events: &[(i64, Event)]) -> Journal {
+    let leaves = (HOUR, Event::StoppedServing { leader: Some(ServerId(3)), why: None, stalled_ms: 0 });
+    let mut journal = follower(id, [leaves].iter().chain(events).cloned());
+    journal.set_standing(HOUR, Standing { aside: Some(Resource::Disk), ..Standing::default() });
+    journal
+}
+
+fn causes(journals: &[Journal]) -> Vec<(Kind, Option<Cause>)> {
+    chronicle(journals.iter()).incidents.into_iter().map(|one| (one.kind, one.cause)).collect()
+}
+
+#[test]
+fn a_step_aside_explains_an_absence() {
+    let journals = [aside(1, &[]), follower(3, [(HOUR - 1, Event::LearnerLost(ServerId(1)))])];
+    assert_eq!(causes(&journals), [(Kind::Lost(ServerId(1)), Some(Cause::SteppedAside(lack(1))))]);
+}
+
+#[test]
+fn a_handover_explains_an_election_and_a_longer_absence() {
+    let survivor = follower(2, [(HOUR + 1, stops(StandDown::LeaderGone, 0)), (HOUR + 250, serves(2, 2))]);
+    let cause = Some(Cause::SteppedAside(lack(3)));
+
+    let follows = aside(3, &[(HOUR + 1100, serves(2, 2))]);
+    assert_eq!(causes(&[survivor.clone(), follows]), [(elected(2, 2), cause.clone())]);
+    assert_eq!(causes(&[survivor, aside(3, &[])]), [(elected(2, 2), cause.clone()), (Kind::Lost(ServerId(3)), cause)]);
+}
+
+#[test]
+fn all_servers_tell_one_refusal_with_its_begin_and_end() {
+    let refusing = Standing { refusal: Some(lack(1)), ..Standing::default() };
+    let mut journals = [follower(2, []), follower(3, [])];
+    for (journal, late_ms) in journals.iter_mut().zip([3, 0]) {
+        for at_ms in (HOUR..HOUR + 300_000).step_by(1000) {
+            journal.set_standing(at_ms + late_ms, refusing);
+            journal.set_standing(at_ms + late_ms + 500, Standing::default());
+        }
+    }
+    assert_eq!(journals[0].shortages.len(), 1);
+    assert_eq!(outline(&journals), [(Kind::Refusal(lack(1)), HOUR, Some(HOUR + 299_503), Writes::Refused)]);
+}
+
+#[test]
+fn a_shortage_is_open_only_as_long_as_its_journal() {
+    let (mut short, mut other) = (follower(1, []), follower(2, []));
+    short.set_standing(HOUR, Standing { short_of: Some(Resource::Disk), ..Standing::default() });
+    short.witness.to_ms = HOUR + 1000;
+
+    for (now_ms, end) in [(HOUR + 1500, None), (2 * HOUR, Some(HOUR + 1000))] {
+        other.witness.to_ms = now_ms;
+        assert_eq!(outline(&[short.clone(), other.clone()]), [(Kind::Short(lack(1)), HOUR, end, Writes::LeaderStayed)]);
+    }
 }

@@ -9,6 +9,8 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::time::Duration;
 use zebu_client::client::{ConnectError, HostPort};
+use zebu_live::checkup::Resource;
+use zebu_live::standing::Standing;
 use zebu_protocol::id::Zxid;
 use zebu_server::tls::ClientTls;
 
@@ -37,8 +39,9 @@ pub enum AdminError {
     Unexpected,
     #[error("the server doesn't have this command")]
     UnknownCommand,
+    /// With what it lacks, if it has stepped aside.
     #[error("the server has no quorum")]
-    NotServing,
+    NotServing(Option<Resource>),
     #[error("access denied")]
     Denied,
     #[error("{0}")]
@@ -51,17 +54,19 @@ impl Admin {
     /// # Errors
     /// There is no valid answer in time.
     pub async fn ask<T: DeserializeOwned>(&self, command: &str, limit: Duration) -> Result<T, AdminError> {
-        #[derive(Deserialize)]
+        #[derive(Default, Deserialize)]
         struct CommandResult {
             error: Option<String>,
+            stepped_aside: Option<Resource>,
         }
         let (status, body) = timeout(limit, self.get(command)).await.map_err(|_| AdminError::Timeout)??;
 
         // Apache's older commands report errors with the status 200.
-        match (status, serde_json::from_slice(&body).ok().and_then(|outcome: CommandResult| outcome.error)) {
+        let CommandResult { error, stepped_aside } = serde_json::from_slice(&body).unwrap_or_default();
+        match (status, error) {
             (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN, _) => Err(AdminError::Denied),
             (_, Some(error)) if error.starts_with("Unknown command") => Err(AdminError::UnknownCommand),
-            (_, Some(error)) if error.contains("not currently serving") => Err(AdminError::NotServing),
+            (_, Some(error)) if error.contains("not currently serving") => Err(AdminError::NotServing(stepped_aside)),
             (_, Some(error)) => Err(AdminError::Refused(error)),
             (StatusCode::NOT_FOUND, None) => Err(AdminError::UnknownCommand),
             (_, None) => serde_json::from_slice(&body).map_err(|_| AdminError::Unexpected),
@@ -92,7 +97,8 @@ impl Admin {
         let answer: Stats = self.ask("server_stats", limit).await.map_err(|error| match error {
             AdminError::Connect(error) => StatusError::Connect(error),
             AdminError::Timeout => StatusError::Timeout,
-            AdminError::NotServing => StatusError::NotServing,
+            AdminError::NotServing(None) => StatusError::NotServing,
+            AdminError::NotServing(Some(resource)) => StatusError::SteppedAside(resource),
             _ => StatusError::Unexpected,
         })?;
 
@@ -106,6 +112,7 @@ impl Admin {
             znodes: answer.node_count,
             version: ServerStatus::short_version(&answer.version),
             is_disk_hung: false,
+            standing: Standing::default(),
         })
     }
 }

@@ -54,7 +54,7 @@ struct Serving {
 enum Own {
     Checkup(Box<Checkup>),
     /// What its configuration shows, and its counters if it has any.
-    Figures(Examined, Option<Counters>),
+    Figures(Box<Examined>, Option<Counters>),
 }
 
 impl Examination {
@@ -135,6 +135,7 @@ async fn each<T, U: Send + 'static, F: Future<Output = U> + Send + 'static>(
 pub fn concern_of(error: &StatusError) -> Concern {
     match error {
         StatusError::NotServing => Concern::NoLeader,
+        StatusError::SteppedAside(resource) => Concern::SteppedAside(*resource),
         StatusError::NotAllowed => Concern::Disabled("srvr".into()),
         StatusError::Connect(error) if is_refusal(error) => Concern::Down,
         StatusError::Connect(_) | StatusError::Timeout | StatusError::NoAnswer | StatusError::Unexpected => {
@@ -146,7 +147,7 @@ pub fn concern_of(error: &StatusError) -> Concern {
 async fn first_look(contact: Contact, limit: Duration) -> Result<Serving, Concern> {
     let status = contact.status(limit).await.ok_or(Concern::NotFound)?.map_err(|error| concern_of(&error))?;
     if status.role == Role::ReadOnly {
-        return Err(Concern::NoLeader);
+        return Err(status.standing.aside.map_or(Concern::NoLeader, Concern::SteppedAside));
     }
 
     let own = match contact.checkup(&status, limit.max(CHECKUP_TIME)).await? {
@@ -169,7 +170,7 @@ async fn figures(contact: &Contact, limit: Duration) -> Own {
     }
 
     examined.concerns.extend(counters.clone().err());
-    Own::Figures(examined, counters.ok())
+    Own::Figures(Box::new(examined), counters.ok())
 }
 
 /// One directory is rightly empty until the first transaction is logged. Which one is not certain, since some versions of
@@ -205,7 +206,7 @@ impl Serving {
     async fn second_look(self, newest: Option<Zxid>, goal: Option<Zxid>, limit: Duration) -> (Examined, bool) {
         let (mut examined, has_written) = match &self.own {
             Own::Checkup(checkup) => (Examined::from(&**checkup), checkup.idle_ms.is_some_and(|ms| ms < RECENT_MS)),
-            Own::Figures(examined, counters) => self.watch_disk(examined.clone(), *counters, limit).await,
+            Own::Figures(examined, counters) => self.watch_disk(Examined::clone(examined), *counters, limit).await,
         };
 
         let is_deposed = self.status.role.leads() && Some(self.status.zxid) != newest;

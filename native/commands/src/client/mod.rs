@@ -26,5 +26,5 @@ pub use handle::{Events, Handle, PendingAnswer, start};
 pub use status::{Incoming, Options};
 
 /// Why a server may answer a valid write with `BadArguments`.
-pub(crate) const BAD_ARGUMENTS_NOTE: &str = "a server may be short of disk or memory, or the parent may have no sequence \
-    numbers left; see the logs of this server and the leader";
+pub(crate) const BAD_ARGUMENTS_NOTE: &str = "the ensemble may be short of disk or memory, which `zebu status` shows, or \
+    the parent may have no sequence numbers left; see the logs of this server and the leader";

@@ -6,6 +6,8 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 use zebu_client::client::{ConnectError, HostPort};
+use zebu_live::checkup::Resource;
+use zebu_live::standing::Standing;
 use zebu_protocol::id::Zxid;
 use zebu_server::tls::ClientTls;
 
@@ -36,6 +38,8 @@ pub struct ServerStatus {
     pub version: String,
     /// Whether it says that its disk hangs, so that it takes no writes and no new sessions. Only Zebu's `srvr` does.
     pub is_disk_hung: bool,
+    /// What it says about a lack of disk or memory. Only Zebu's `srvr` does.
+    pub standing: Standing,
 }
 
 /// Response times in milliseconds, since the start or the last reset of the statistics.
@@ -55,6 +59,8 @@ pub enum StatusError {
     Timeout,
     /// It runs, but has no quorum.
     NotServing,
+    /// It runs, but has left the service to the others for a lack of this.
+    SteppedAside(Resource),
     /// `srvr` is disabled.
     NotAllowed,
     /// It closed the connection without an answer.
@@ -123,7 +129,7 @@ impl FromStr for ServerStatus {
             return Err(StatusError::NoAnswer);
         }
         if text.contains("not currently serving requests") {
-            return Err(StatusError::NotServing);
+            return Err(Standing::in_srvr(text).aside.map_or(StatusError::NotServing, StatusError::SteppedAside));
         }
         if text.contains("not in the whitelist") {
             return Err(StatusError::NotAllowed);
@@ -149,6 +155,7 @@ fn fields(text: &str) -> Option<ServerStatus> {
         znodes: field("Node count:")?.parse().ok()?,
         version: ServerStatus::short_version(field("Zookeeper version:")?),
         is_disk_hung: field("Disk:") == Some("hung"),
+        standing: Standing::in_srvr(text),
     })
 }
 
@@ -186,6 +193,9 @@ impl fmt::Display for StatusError {
             StatusError::Connect(error) => write!(f, "down: {error}"),
             StatusError::Timeout => f.write_str("down: the request timed out; if this port uses TLS, add --ca"),
             StatusError::NotServing => f.write_str("running, but without a quorum"),
+            StatusError::SteppedAside(resource) => {
+                write!(f, "running, but stepped aside: short of {resource}; it returns when it has room (see its log)")
+            }
             StatusError::NotAllowed => f.write_str("status unknown: add srvr to the server's 4lw.commands.whitelist"),
             StatusError::NoAnswer => f.write_str(
                 "down: the server closed the connection without a response; if this port uses TLS, add --ca",
@@ -216,6 +226,7 @@ mod tests {
             znodes: 20,
             version: "3.8.4-9316c2a7a97e1666d8f4593f34dd6fc36ecc436c".into(),
             is_disk_hung: false,
+            standing: Standing::default(),
         };
         assert_eq!(APACHE.parse(), Ok(expected));
     }
@@ -225,6 +236,10 @@ mod tests {
         for (text, expected) in [
             ("", StatusError::NoAnswer),
             ("This ZooKeeper instance is not currently serving requests\n", StatusError::NotServing),
+            (
+                "This ZooKeeper instance is not currently serving requests\nShort of: disk\nStepped aside: disk\n",
+                StatusError::SteppedAside(Resource::Disk),
+            ),
             ("srvr is not executed because it is not in the whitelist.\n", StatusError::NotAllowed),
             ("HTTP/1.1 400 Bad Request\r\n\r\n", StatusError::Unexpected),
             (&APACHE.replace("leader", "\x1b[31mking"), StatusError::Unexpected),

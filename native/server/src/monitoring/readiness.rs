@@ -3,6 +3,7 @@
 use crate::context::ServerContext;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
+use zebu_protocol::space::Resource;
 
 /// The route on the AdminServer and on the metrics port.
 pub const PATH: &str = "/ready";
@@ -15,6 +16,8 @@ pub const COMMAND: &str = "ready";
 enum NotReady {
     #[error("this server has no leader")]
     NoLeader,
+    #[error("this server has stepped aside for a lack of {0}")]
+    SteppedAside(Resource),
     #[error("this server is read-only, since it has no leader")]
     ReadOnly,
     #[error("this server is the leader, and has leaderServes=no")]
@@ -35,6 +38,9 @@ pub async fn respond(context: &ServerContext) -> Response {
 }
 
 async fn check(context: &ServerContext) -> Result<(), NotReady> {
+    if let Some(resource) = context.space.standing().aside {
+        return Err(NotReady::SteppedAside(resource));
+    }
     let serving = context.serving().ok_or(NotReady::NoLeader)?;
     if serving.is_read_only() {
         return Err(NotReady::ReadOnly);

@@ -1,7 +1,7 @@
 //! The difference between two states of a journal. Its size depends on what has happened, not on the journal's size.
 
 use serde::{Deserialize, Serialize};
-use zebu_live::incidents::{Entry, Journal, Stall, Witness};
+use zebu_live::incidents::{Entry, Journal, Shortage, Stall, Witness};
 
 /// Turns one state of a journal into a later one.
 #[derive(Debug, Serialize, Deserialize)]
@@ -13,11 +13,13 @@ pub(super) struct JournalChange {
     entries: ListChange<Entry>,
     terms: ListChange<(i64, i64)>,
     stalls: ListChange<Stall>,
+    /// `None` from Zebu 0.3.0 and before.
+    shortages: Option<ListChange<Shortage>>,
 }
 
 impl JournalChange {
     pub(super) fn between(old: &Journal, new: &Journal) -> JournalChange {
-        let Journal { witness, entries, load, terms, stalls, is_stalled } = new;
+        let Journal { witness, entries, load, terms, stalls, is_stalled, shortages } = new;
         JournalChange {
             witness: *witness,
             is_stalled: *is_stalled,
@@ -26,6 +28,7 @@ impl JournalChange {
             entries: ListChange::between(&old.entries, entries),
             terms: ListChange::between(&old.terms, terms),
             stalls: ListChange::between(&old.stalls, stalls),
+            shortages: Some(ListChange::between(&old.shortages, shortages)),
         }
     }
 
@@ -41,6 +44,9 @@ impl JournalChange {
         self.entries.apply(&mut journal.entries);
         self.terms.apply(&mut journal.terms);
         self.stalls.apply(&mut journal.stalls);
+        if let Some(shortages) = self.shortages {
+            shortages.apply(&mut journal.shortages);
+        }
     }
 }
 

@@ -3,10 +3,12 @@
 
 use std::time::Duration;
 use zebu_live::incidents::{Event, Journal, Stall};
+use zebu_live::standing::{Lack, Standing};
 use zebu_protocol::effect::{Effect, Serving};
 use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::protocol_event::{ProtocolEvent, StandDown};
 use zebu_protocol::server::{ReadStore, Server};
+use zebu_protocol::space::Room;
 use zebu_protocol::status::TimerKind;
 use zebu_protocol::time::{Instant, Now};
 use zebu_protocol::wire::notification::ServerState;
@@ -26,6 +28,7 @@ pub struct IncidentLog {
     slow_sync: Duration,
     serving: Option<Serving>,
     learners: Vec<ServerId>,
+    standing: Standing,
     committed: Zxid,
     last_commit: Option<Instant>,
     /// Since when proposals have waited without any commit.
@@ -49,6 +52,7 @@ impl IncidentLog {
             slow_sync,
             serving: None,
             learners: Vec::new(),
+            standing: Standing::default(),
             committed: Zxid::ZERO,
             last_commit: None,
             waiting_since: None,
@@ -104,6 +108,12 @@ impl IncidentLog {
             }
         }
 
+        // The core has no reason of its own for a step aside. Older labs must not say that the disk hung.
+        if why == Some(StandDown::DiskHangs) && server.peer().stepped_aside().is_some() {
+            why = None;
+        }
+
+        self.check_standing(server, now);
         self.count_commits(server, now);
         self.check_role(server, now, why);
         self.check_learners(server, now);
@@ -141,6 +151,18 @@ impl IncidentLog {
             _ => return,
         };
         self.add(now, event);
+    }
+
+    fn check_standing<R: ReadStore>(&mut self, server: &Server<R>, now: Now) {
+        let peer = server.peer();
+        let aside = peer.stepped_aside();
+        let found = peer.room().and_then(Room::shortage).map(|(_, resource)| resource);
+        let standing = Standing { short_of: found.or(aside), aside, refusal: peer.refusal().map(Lack::from) };
+        if standing != self.standing {
+            self.standing = standing;
+            self.journal.set_standing(now.wall_ms, standing);
+            self.revision += 1;
+        }
     }
 
     fn count_commits<R: ReadStore>(&mut self, server: &Server<R>, now: Now) {

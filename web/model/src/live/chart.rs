@@ -69,7 +69,7 @@ impl Past<'_> {
         };
         let outages = self.shown().filter(|incident| {
             incident.least_ms.is_some()
-                || incident.writes == Writes::Failed
+                || matches!(incident.writes, Writes::Failed | Writes::Refused)
                 || incident.kind == Kind::NoLeader && incident.writes != Writes::Unknown
         });
         let alarms = outages.map(|incident| unsigned(self.time_of(incident))).collect();

@@ -6,7 +6,6 @@ use crate::texts::{Key, Texts, capital};
 use zebu_core::id::ServerId;
 use zebu_core::stream::{Mirror, Presence};
 use zebu_core::typed::view::{DisplayState, ServerView, WorldView};
-use zebu_live::checkup::Resource;
 use zebu_live::health::{Caveat, Concern, Finding, Health, ServerHealth, StopVerdict, WriteState};
 
 /// A disk that takes so many microseconds for a write stands out.
@@ -34,8 +33,20 @@ impl Tone {
     }
 }
 
-/// Whether writes succeed now, and how many more failures the ensemble survives.
+/// Whether writes succeed now, how many more failures the ensemble survives, and which servers are short.
 pub fn headline(t: &Texts, health: &Health) -> (Tone, String) {
+    let (tone, text) = writes_and_spare(t, health);
+    let short: Vec<ServerId> =
+        health.servers.iter().filter(|one| one.short_of.is_some()).map(|one| one.server).collect();
+    if short.is_empty() || matches!(health.writes, WriteState::NoRoom(_)) {
+        return (tone, text);
+    }
+
+    let tone = if tone == Tone::Good { Tone::Weak } else { tone };
+    (tone, t.fill(Key::HealthAndShort, &[("what", &text), ("servers", &t.servers(&short))]))
+}
+
+fn writes_and_spare(t: &Texts, health: &Health) -> (Tone, String) {
     let (tone, writes) = match health.writes {
         WriteState::Succeed => (Tone::Good, t.t(Key::HealthWritesSucceed)),
         WriteState::Ready => (Tone::Good, t.t(Key::HealthWritesReady)),
@@ -113,10 +124,10 @@ fn card(t: &Texts, mirror: &Mirror, server: &ServerView, health: Option<&ServerH
     let is_slow = waited_ms.is_some() || sync_us >= Some(SLOW_SYNC_US);
     let sync = waited_ms.map(|ms| format!("≥ {}", length(t, ms))).or(sync_us.map(|us| t.duration(us)));
 
-    let shortage = health.and_then(|health| health.short_of).map(|resource| match resource {
-        Resource::Disk => t.fill(Key::ConcernShortOfDisk, &[("id", &id)]),
-        Resource::Memory => t.fill(Key::ConcernShortOfMemory, &[("id", &id)]),
-    });
+    let is_aside = concerns.iter().any(|concern| matches!(concern, Concern::SteppedAside(_)));
+    let short_of = health.and_then(|health| health.short_of).filter(|_| !is_aside);
+    let shortage =
+        short_of.map(|what| t.fill(Key::ConcernShort, &[("id", &id), ("what", &incidents::resource(t, what))]));
 
     let tone = match presence {
         Presence::Unknown(_) => Tone::Unknown,
@@ -128,7 +139,7 @@ fn card(t: &Texts, mirror: &Mirror, server: &ServerView, health: Option<&ServerH
     Card {
         id,
         host: knowledge::host(mirror, id),
-        role: role(t, presence, server),
+        role: if is_aside { t.t(Key::HealthAside) } else { role(t, presence, server) },
         leads: is_read && server.state == DisplayState::Leading,
         tone,
         figures: [
@@ -145,7 +156,10 @@ fn card(t: &Texts, mirror: &Mirror, server: &ServerView, health: Option<&ServerH
 /// Whether the server is of no use for a quorum now.
 fn is_grave(concern: &Concern) -> bool {
     concern.is_fault()
-        && !matches!(concern, Concern::OtherVoters(_) | Concern::CannotReach(_) | Concern::HandshakeFails(_))
+        && !matches!(
+            concern,
+            Concern::NoRoom | Concern::OtherVoters(_) | Concern::CannotReach(_) | Concern::HandshakeFails(_)
+        )
 }
 
 fn role(t: &Texts, presence: Presence, server: &ServerView) -> String {
@@ -165,8 +179,9 @@ fn remarks(t: &Texts, mirror: &Mirror, server: ServerId, concerns: &[Concern]) -
         return vec![t.t(wording::unread_help_key(why))];
     }
 
-    // The role says some of them, and the headline has one remedy for all servers.
-    let is_said = |concern| matches!(concern, &(Concern::Down | Concern::NoLeader | Concern::NoRecentWrite));
+    // The card says some of them in other ways, and the headline has one remedy for all servers.
+    let is_said =
+        |concern| matches!(concern, &(Concern::Down | Concern::NoLeader | Concern::NoRoom | Concern::NoRecentWrite));
     let news = concerns.iter().filter(|concern| !is_said(concern) && !is_hidden(concern));
     findings(t, &news.map(|concern| Finding { server, concern: concern.clone() }).collect::<Vec<_>>())
 }
@@ -223,6 +238,7 @@ fn finding(t: &Texts, Finding { server, concern }: &Finding, alike: &[ServerId])
         Concern::DiskWaits(ms) => (Key::ConcernDiskWaits, length(t, *ms)),
         Concern::DiskFull => (Key::ConcernDiskFull, String::new()),
         Concern::NoRoom => (Key::ConcernNoRoom, String::new()),
+        Concern::SteppedAside(what) => (Key::ConcernSteppedAside, incidents::resource(t, *what)),
         Concern::DiskFails => (Key::ConcernDiskFails, String::new()),
         Concern::LacksFiles => (Key::ConcernLacksFiles, String::new()),
         Concern::CannotReach(other) => (Key::ConcernCannotReach, other.to_string()),
@@ -247,6 +263,23 @@ fn length(t: &Texts, ms: u64) -> String {
 mod tests {
     use super::*;
     use crate::texts::Lang;
+
+    #[test]
+    fn the_headline_names_a_short_server() {
+        let short = ServerHealth {
+            server: ServerId(2),
+            concerns: vec![Concern::NoRoom],
+            sync_us: None,
+            short_of: Some(zebu_live::checkup::Resource::Disk),
+            verdict: StopVerdict::Observer,
+            caveats: Vec::new(),
+        };
+        let health =
+            Health { writes: WriteState::Succeed, spare: Some(1), spare_at_most: Some(1), servers: vec![short] };
+
+        let (tone, text) = headline(&Texts::load(Lang::En), &health);
+        assert!(tone == Tone::Weak && text.ends_with("1 more failure. No room for more data on server 2."), "{text}");
+    }
 
     #[test]
     fn the_headline_promises_only_what_was_checked() {

@@ -2,7 +2,9 @@
 
 use crate::texts::{Key, Texts};
 use zebu_core::protocol_event::StandDown;
+use zebu_live::checkup::Resource;
 use zebu_live::incidents::{Cause, Entry, Event, Incident, Kind, Stall, Writes};
+use zebu_live::standing::Lack;
 
 /// What users have felt, and why.
 pub fn title(t: &Texts, incident: &Incident) -> String {
@@ -22,7 +24,7 @@ pub fn title(t: &Texts, incident: &Incident) -> String {
 fn harm(t: &Texts, incident: &Incident) -> Option<String> {
     let least_ms = incident.least_ms.unwrap_or(0);
     let key = match (incident.writes, incident.to_ms) {
-        (Writes::LeaderStayed | Writes::Unknown, _) => return None,
+        (Writes::LeaderStayed | Writes::Refused | Writes::Unknown, _) => return None,
         (Writes::Waited, None) => Key::IncidentStalling,
         (Writes::Waited, Some(_)) => Key::IncidentHarmWaited,
         (Writes::Failed | Writes::NoneCommitted | Writes::FailedAtMost, None) => Key::IncidentHarmFailing,
@@ -38,11 +40,28 @@ fn cause(t: &Texts, cause: &Cause) -> String {
         Cause::Disks(ids) => t.fill(Key::IncidentCauseDisks, &[("servers", &t.servers(ids))]),
         Cause::Reconfiguration => t.t(Key::IncidentCauseReconfiguration),
         Cause::Contact(id) => t.fill(Key::IncidentCauseContact, &[("id", id)]),
+        Cause::SteppedAside(lack) => about_lack(t, Key::IncidentCauseHandover, lack),
     }
+}
+
+/// What a server is short of.
+pub(super) fn resource(t: &Texts, resource: Resource) -> String {
+    t.t(match resource {
+        Resource::Disk => Key::HealthDisk,
+        Resource::Memory => Key::HealthMemory,
+    })
+}
+
+fn about_lack(t: &Texts, key: Key, lack: &Lack) -> String {
+    t.fill(key, &[("id", &lack.server), ("what", &resource(t, lack.resource))])
 }
 
 /// What kind of incident it was.
 pub fn kind(t: &Texts, incident: &Incident) -> String {
+    if let (Kind::Lost(_), Some(Cause::SteppedAside(lack))) = (&incident.kind, &incident.cause) {
+        return about_lack(t, Key::IncidentAside, lack);
+    }
+
     match &incident.kind {
         Kind::Election { leader, epoch } => t.fill(Key::IncidentElection, &[("id", leader), ("epoch", epoch)]),
         Kind::NoLeader if incident.writes == Writes::Unknown => t.t(Key::IncidentNoAnswer),
@@ -56,6 +75,8 @@ pub fn kind(t: &Texts, incident: &Incident) -> String {
         }
         Kind::Lost(id) => t.fill(Key::IncidentLost, &[("id", id)]),
         Kind::Started(id) => t.fill(Key::IncidentStarted, &[("id", id)]),
+        Kind::Short(lack) => about_lack(t, Key::IncidentShort, lack),
+        Kind::Refusal(lack) => about_lack(t, Key::IncidentRefusal, lack),
         Kind::Expiry => t.fill(Key::IncidentExpiry, &[("n", &incident.expired)]),
         Kind::SlowSyncs { server, longest_ms } => {
             t.fill(Key::IncidentSlowSyncs, &[("id", server), ("time", &length(t, (*longest_ms).into()))])
@@ -81,6 +102,9 @@ pub fn entry(t: &Texts, entry: &Entry) -> String {
         Event::SessionsExpired { .. } => about(Key::IncidentSawExpired, &""),
         Event::SlowSync { took_ms } => about(Key::IncidentSawSlowSync, &length(t, (*took_ms).into())),
         Event::WritesWaited => about(Key::IncidentSawWaiting, &""),
+        Event::Short(what) => about(Key::IncidentSawShort, &resource(t, *what)),
+        Event::SteppedAside(what) => about(Key::IncidentSawAside, &resource(t, *what)),
+        Event::Refused(_) => about(Key::IncidentSawRefused, &""),
         Event::Reconfigured { version, .. } => about(Key::IncidentSawReconfigured, version),
     }
 }
@@ -108,6 +132,7 @@ pub fn writes(t: &Texts, incident: &Incident, from: &str, now_ms: i64) -> String
     let least_ms = incident.least_ms.unwrap_or(whole_ms);
     let (key, ms) = match (incident.writes, incident.to_ms) {
         (Writes::LeaderStayed, _) => (Key::IncidentWritesStayed, 0),
+        (Writes::Refused, _) => (Key::IncidentWritesRefused, 0),
         (Writes::Unknown, _) => (Key::IncidentWritesUnknown, 0),
         (Writes::Waited, _) if least_ms < whole_ms - Stall::LEAST_MS => (Key::IncidentWritesWaitedOften, least_ms),
         (Writes::Waited, _) => (Key::IncidentWritesWaited, least_ms),
@@ -142,6 +167,12 @@ pub fn absence(t: &Texts, incident: &Incident) -> String {
         }
         None => t.fill(Key::PastBack, &[("time", &length(t, ms))]),
     }
+}
+
+/// When a shortage or a refusal ended. `clock` words a time of day.
+pub fn end(t: &Texts, incident: &Incident, clock: impl Fn(i64) -> String) -> String {
+    let Some(to_ms) = incident.to_ms else { return t.t(Key::PastGoesOn) };
+    t.fill(Key::PastEnded, &[("at", &clock(to_ms)), ("time", &length(t, to_ms.saturating_sub(incident.from_ms)))])
 }
 
 /// An age in whole seconds, so that it doesn't flicker.

@@ -184,6 +184,7 @@ fn card(past: &Past<'_>, props: &Props, incident: &Incident, has_cursor: bool) -
     let mut rows: Vec<(Key, String)> = labels.zip(entries.into_iter().map(seen)).collect();
     match incident.kind {
         Kind::Lost(_) => rows.push((Key::PastEnd, incidents::absence(t, incident))),
+        Kind::Short(_) | Kind::Refusal(_) => rows.push((Key::PastEnd, incidents::end(t, incident, time_of_day))),
         Kind::Election { .. } | Kind::NoLeader if incident.writes != Writes::Unknown => {
             rows.push((
                 if incident.to_ms.is_some() { Key::PastEnd } else { Key::PastAlso },
@@ -194,8 +195,10 @@ fn card(past: &Past<'_>, props: &Props, incident: &Incident, has_cursor: bool) -
     }
 
     let (expired, count) = past.chronicle.expired_with(incident);
-    if !matches!(incident.kind, Kind::Started(_)) {
+    if !matches!(incident.kind, Kind::Started(_) | Kind::Short(_)) {
         rows.push((Key::PastWritesFact, incidents::writes(t, incident, &time_of_day(incident.from_ms), past.now_ms)));
+    }
+    if !matches!(incident.kind, Kind::Started(_) | Kind::Short(_) | Kind::Refusal(_)) {
         rows.push((Key::PastSessions, sessions(past, incident, count)));
     }
 

@@ -170,7 +170,7 @@ impl AdminClient {
     async fn is_client_port(&self, url: &AdminUrl) -> bool {
         let address = HostPort { host: url.host.trim_matches(['[', ']']).into(), port: url.port };
         let status = ServerStatus::ask_briefly(address, self.tls.clone(), WORD_TIMEOUT).await;
-        matches!(status, Ok(_) | Err(StatusError::NotServing | StatusError::NotAllowed))
+        matches!(status, Ok(_) | Err(StatusError::NotServing | StatusError::SteppedAside(_) | StatusError::NotAllowed))
     }
 
     /// The fields of a successful response. AdminServer reports some errors with the status 200.

@@ -31,7 +31,7 @@ impl Failure {
     pub fn with_note_on_room(self) -> Failure {
         let may_lack_room = self.code() == Some(ZkError::BadArguments.code());
         if may_lack_room {
-            self.with_note("a server may be short of disk or memory; see the leader's log")
+            self.with_note("the ensemble may be short of disk or memory, which `zebu status` shows")
         } else {
             self
         }

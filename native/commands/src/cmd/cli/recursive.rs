@@ -43,9 +43,7 @@ impl Session {
         match deletion.run(path).await {
             Ok(()) => Ok(Output::quiet(json!({ "path": path, "deleted": deletion.deleted }))),
             Err(failure @ Failure::Refused(ZkError::NoNode, _)) => Err(failure),
-            Err(failure) => {
-                Err(failure.with_note_on_room().with_note(format!("znodes deleted so far: {}", deletion.deleted)))
-            }
+            Err(failure) => Err(failure.with_note(format!("znodes deleted so far: {}", deletion.deleted))),
         }
     }
 

@@ -152,6 +152,7 @@ impl Inquiry {
 
         match concern_of(error) {
             Concern::Down => self.has_addresses,
+            Concern::SteppedAside(_) => true,
             // Apache's leader with `leaderServes=no` gives the same answer, so only its followers can tell.
             Concern::NoLeader if listed.servers.len() > 1 => listed.servers.iter().all(|(_, status)| status.is_err()),
             Concern::NoLeader => identity::ask_checkup(address, self.tls.clone(), self.limit).await.is_some(),

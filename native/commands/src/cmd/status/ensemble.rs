@@ -4,6 +4,7 @@ use crate::client::server_status::{Latency, Role, ServerStatus, StatusError};
 use serde_json::{Value, json};
 use std::fmt::Write as _;
 use zebu_client::client::HostPort;
+use zebu_live::standing::Lack;
 
 /// The servers in the order in which the user named them.
 #[derive(Clone, Debug, PartialEq)]
@@ -22,6 +23,8 @@ impl EnsembleStatus {
 
     /// Whether all servers serve clients, with at most one leader. A list of only followers has none. Several standalone
     /// servers are no ensemble.
+    ///
+    /// A shortage doesn't count. Readiness probes use this, and clients need the servers to delete znodes.
     pub fn is_healthy(&self) -> bool {
         let serves = |status: &Result<ServerStatus, StatusError>| {
             status.as_ref().is_ok_and(|status| match status.role {
@@ -42,9 +45,17 @@ impl EnsembleStatus {
 
     /// Whether all servers answer, with or without a quorum.
     pub fn is_alive(&self) -> bool {
-        self.servers
-            .iter()
-            .all(|(_, status)| matches!(status, Ok(_) | Err(StatusError::NotServing | StatusError::NotAllowed)))
+        self.servers.iter().all(|(_, status)| {
+            matches!(
+                status,
+                Ok(_) | Err(StatusError::NotServing | StatusError::SteppedAside(_) | StatusError::NotAllowed)
+            )
+        })
+    }
+
+    /// Why the ensemble refuses growth. Each server that serves knows it.
+    fn refusal(&self) -> Option<Lack> {
+        self.servers.iter().find_map(|(_, status)| status.as_ref().ok()?.standing.refusal)
     }
 
     /// How many transactions the server has yet to apply. Unknown without a leader, and between two epochs.
@@ -68,12 +79,21 @@ impl EnsembleStatus {
                 "znodes": s.znodes,
                 "version": s.version,
                 "diskHung": s.is_disk_hung,
+                "shortOf": s.standing.short_of,
+                "steppedAside": s.standing.aside.is_some(),
+            }),
+            Err(error @ StatusError::SteppedAside(resource)) => json!({
+                "server": host.to_string(),
+                "error": error.to_string(),
+                "shortOf": resource,
+                "steppedAside": true,
             }),
             Err(error) => json!({ "server": host.to_string(), "error": error.to_string() }),
         };
         json!({
             "healthy": self.is_healthy(),
             "leader": self.leaders().first().map(|(host, _)| host.to_string()),
+            "growthRefused": self.refusal().map(|lack| json!({ "serverId": lack.server, "shortOf": lack.resource })),
             "servers": self.servers.iter().map(server).collect::<Vec<_>>(),
         })
     }
@@ -139,6 +159,14 @@ impl EnsembleStatus {
             if status.is_disk_hung {
                 let _ = write!(text, ". The disk of {host} hangs, so writes and new sessions wait; check that disk");
             }
+            if let Some(resource) = status.standing.aside {
+                let _ = write!(text, ". {host} has stepped aside for a lack of {resource}; see its log");
+            } else if let Some(resource) = status.standing.short_of {
+                let _ = write!(text, ". {host} is short of {resource}; see its log");
+            }
+        }
+        if let Some(lack) = self.refusal() {
+            let _ = write!(text, "\nnew data is refused: {lack}, and no quorum has room. Reads and deletes go on");
         }
         text
     }
@@ -152,6 +180,7 @@ fn longest_ms(latency: &Latency) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use zebu_live::standing::Standing;
     use zebu_protocol::id::Zxid;
 
     fn server(role: Role, zxid: i64) -> Result<ServerStatus, StatusError> {
@@ -166,6 +195,7 @@ mod tests {
             znodes: 5,
             version,
             is_disk_hung: false,
+            standing: Standing::default(),
         })
     }
 

@@ -63,6 +63,7 @@ Columns:
   AVG/MAX MS    average and maximum response time since the server started, in milliseconds
 
 The exit code is 0 if all servers serve clients, agree on the leader and report no hung disk, otherwise 1.
+A lack of disk or memory is named, but makes it 1 only if a server has stepped aside for it.
 With --can-stop it is 0 for yes, 1 for no, and 3 if the answer is unknown.";
 
 /// The exit code if `--can-stop` has no answer. 2 is for mistakes in the command.

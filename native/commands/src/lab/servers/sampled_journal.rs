@@ -174,6 +174,7 @@ mod tests {
     use crate::client::server_status::{Latency, Role, ServerStatus, StatusError};
     use zebu_client::client::ConnectError;
     use zebu_live::incidents::{Chronicle, Incident, Kind, Writes};
+    use zebu_live::standing::Standing;
 
     /// One sample each second: the role, the epoch, the counter and the uncommitted proposals.
     fn incidents(samples: impl IntoIterator<Item = (Role, i64, u32, i64)>) -> Vec<Incident> {
@@ -190,6 +191,7 @@ mod tests {
                 znodes: 0,
                 version,
                 is_disk_hung: false,
+                standing: Standing::default(),
             };
             sampled.add(&Some(Ok(status)), Some(uncommitted), second * 1000, false);
         }
@@ -219,6 +221,7 @@ mod tests {
                 znodes: 0,
                 version,
                 is_disk_hung: false,
+                standing: Standing::default(),
             }))
         };
 

@@ -26,7 +26,9 @@ pub enum Seen {
 pub(super) fn seen(asked: &Asked) -> Seen {
     match asked {
         None => Seen::Nothing,
-        Some(Ok(ServerStatus { role: Role::ReadOnly, .. }) | Err(StatusError::NotServing)) => Seen::NoQuorum,
+        Some(
+            Ok(ServerStatus { role: Role::ReadOnly, .. }) | Err(StatusError::NotServing | StatusError::SteppedAside(_)),
+        ) => Seen::NoQuorum,
         Some(Ok(_)) => Seen::Serving,
         Some(Err(StatusError::NotAllowed)) => Seen::Running,
         Some(Err(StatusError::Connect(error))) if is_refusal(error) => Seen::Down,

@@ -178,8 +178,15 @@ impl Source {
         let options = self.servers.access.session(&self.address);
         let identity = match Identity::at_client_port(&self.address, options, IDENTITY_TIMEOUT).await {
             Ok(identity) => identity,
-            Err(IdentityError::Status(StatusError::NotServing)) if self.is_client_port() => return Ok(()),
-            Err(error @ (IdentityError::Status(StatusError::NotServing) | IdentityError::Hidden)) => {
+            Err(IdentityError::Status(StatusError::NotServing | StatusError::SteppedAside(_)))
+                if self.is_client_port() =>
+            {
+                return Ok(());
+            }
+            Err(
+                error @ (IdentityError::Status(StatusError::NotServing | StatusError::SteppedAside(_))
+                | IdentityError::Hidden),
+            ) => {
                 return Err(SourceError::ClientPort(error));
             }
             Err(IdentityError::Status(_)) => return Err(SourceError::NotHttp),

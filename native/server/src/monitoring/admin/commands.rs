@@ -3,7 +3,7 @@
 use super::json::Pairs;
 use super::login::Caller;
 use super::policy::{Action, Attempt};
-use super::response::{failure, long_success, refusal, success};
+use super::response::{failure, long_success, not_serving, refusal, success};
 use super::restore::Restores;
 use super::snapshot::{self, Snapshots};
 use super::{clients, quorum, server};
@@ -197,7 +197,7 @@ impl Commands {
         let serving = context.serving();
         let may_be_stale = command == Command::Snapshot && snapshot::may_be_stale(context, &call.query);
         if command.needs_server() && serving.is_none() && !may_be_stale {
-            return failure(name, StatusCode::OK, NOT_SERVING);
+            return not_serving(name, context.space.standing().aside);
         }
 
         let attempt = |action| Attempt { context: context.clone(), caller: call.caller.clone(), command: name, action };

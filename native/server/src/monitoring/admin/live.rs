@@ -195,9 +195,16 @@ fn with_visible_names(paths: Vec<Busy<String>>, names: &VisibleNames<'_>) -> Vec
 
 fn journal(context: &ServerContext, load_since_ms: i64) -> Journal {
     let log = context.incidents.lock();
-    let Journal { witness, entries, load, terms, stalls, is_stalled } = log.journal();
-    let (entries, load, terms, stalls) = (entries.clone(), load.since(load_since_ms), terms.clone(), stalls.clone());
-    let mut journal = Journal { witness: *witness, entries, load, terms, stalls, is_stalled: *is_stalled };
+    let Journal { witness, entries, load, terms, stalls, is_stalled, shortages } = log.journal();
+    let mut journal = Journal {
+        witness: *witness,
+        entries: entries.clone(),
+        load: load.since(load_since_ms),
+        terms: terms.clone(),
+        stalls: stalls.clone(),
+        is_stalled: *is_stalled,
+        shortages: shortages.clone(),
+    };
     drop(log);
 
     // The reader compares its clock with this one.

@@ -1,9 +1,11 @@
 //! Responses in the format of Apache's AdminServer.
 
 use super::json::{self, Pairs};
+use crate::monitoring::introspection::NOT_SERVING;
 use axum::body::Body;
 use axum::http::{HeaderValue, Response, StatusCode, header};
 use serde::Serialize;
+use zebu_protocol::space::Resource;
 
 /// A successful response: the fields, then `command` and `error`.
 #[derive(Serialize)]
@@ -27,6 +29,14 @@ pub fn long_success(command: &str, fields: &impl Serialize, capacity: usize) -> 
 /// An error response from the dispatcher.
 pub fn failure(command: &str, status: StatusCode, what: &str) -> Response<Body> {
     respond(status, json::text(&Pairs(vec![("command", command), ("error", what)])))
+}
+
+/// The failure of a server that serves no clients. One that has stepped aside adds what it lacks.
+pub fn not_serving(command: &str, aside: Option<Resource>) -> Response<Body> {
+    let Some(resource) = aside else { return failure(command, StatusCode::OK, NOT_SERVING) };
+    let lacking = resource.to_string();
+    let fields = Pairs(vec![("command", command), ("error", NOT_SERVING), ("stepped_aside", &lacking)]);
+    respond(StatusCode::OK, json::text(&fields))
 }
 
 /// An error response from the command itself. Apache writes its fields in the other order.

@@ -56,6 +56,7 @@ pub async fn answer(
         ("stmk", _) => trace::set(context, argument),
         ("isro", None) => "null".into(),
         ("hash", None) => NOT_SERVING.into(),
+        ("srvr" | "stat", None) => format!("{NOT_SERVING}\n{}", context.standing()),
         (_, None) => format!("{NOT_SERVING}\n"),
         (word, Some(serving)) => answer_serving(context, word, serving, asking).await,
     }

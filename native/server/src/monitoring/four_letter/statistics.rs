@@ -10,7 +10,7 @@ use zebu_protocol::id::ClientConnId;
 
 /// The server's statistics.
 pub fn srvr(context: &ServerContext, serving: &Serving) -> String {
-    format!("{}{}{}", head(serving), lines(&context.statistics(serving)), disk(context))
+    format!("{}{}{}", head(serving), lines(&context.statistics(serving)), faults(context))
 }
 
 /// The server's statistics and the connections.
@@ -20,7 +20,7 @@ pub fn stat(context: &ServerContext, serving: &Serving, asking: ClientConnId) ->
         connections::brief(&mut out, &connection);
         out.push('\n');
     }
-    out + "\n" + &lines(&context.statistics(serving)) + disk(context)
+    out + "\n" + &lines(&context.statistics(serving)) + &faults(context)
 }
 
 /// Resets the server's statistics.
@@ -34,9 +34,10 @@ fn head(serving: &Serving) -> String {
     format!("Zookeeper version: {}\n{}", version(), if serving.is_read_only() { read_only } else { "" })
 }
 
-/// Health checks only get `srvr` by default. A healthy server has no such line, so it answers as Apache's does.
-fn disk(context: &ServerContext) -> &'static str {
-    if context.disk.hangs() { "Disk: hung\n" } else { "" }
+/// Health checks only get `srvr` by default. A healthy server has no such lines, so it answers as Apache's does.
+fn faults(context: &ServerContext) -> String {
+    let disk = if context.disk.hangs() { "Disk: hung\n" } else { "" };
+    format!("{disk}{}", context.standing())
 }
 
 fn lines(s: &Statistics) -> String {

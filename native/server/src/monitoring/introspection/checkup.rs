@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 use zebu_live::checkup::{Checkup, Voters};
+use zebu_live::standing::{Lack, Standing};
 use zebu_protocol::id::ServerId;
 use zebu_protocol::status::TimerKind;
 use zebu_protocol::zab::Role;
@@ -33,6 +34,12 @@ impl ServerContext {
         checkup
     }
 
+    /// What this server and its ensemble lack. It waits for nothing.
+    pub fn standing(&self) -> Standing {
+        let core = self.space.standing();
+        Standing { short_of: self.space.short_of(), aside: core.aside, refusal: core.refusal.map(Lack::from) }
+    }
+
     async fn check(self: &Arc<Self>) -> Checkup {
         let snapshot = self.last_snapshot.on_disk();
         let (disk, links, is_leader_silent, learners) =
@@ -50,6 +57,7 @@ impl ServerContext {
             let (incidents, now) = (self.incidents.lock(), self.clock.now().mono);
             (incidents.stalled_for(now), incidents.idle_for(now))
         };
+        let standing = self.standing();
         Checkup {
             server: self.cfg.id,
             voters: self.members.lock().in_force().map(Voters::of).collect(),
@@ -63,7 +71,8 @@ impl ServerContext {
             learners,
             stalled_ms: stalled.map(millis),
             idle_ms: idle.map(millis),
-            short_of: self.space.short_of(),
+            short_of: standing.short_of,
+            standing: Some(standing),
             refuses_clients_as_leader: !self.cfg.leader_serves,
         }
     }
