@@ -2,7 +2,7 @@
 
 import contextlib
 
-from ensemble import EnsembleTest, synced
+from ensemble import EnsembleTest, synced, wait_for
 from kazoo.exceptions import NoNodeError
 from machines import Machines, voters
 
@@ -71,3 +71,17 @@ class TriedServers(EnsembleTest):
         ensemble.client(ensemble[1]).create("/kept")
         self.restart(ensemble[3], THREE)
         self.assert_one_history("kept")
+
+    def test_a_client_that_stays_connected_gets_a_new_session(self):
+        for settings in ({}, {"snapCount": 2}):
+            ensemble = self.try_alone(**settings)
+            # The ensemble will begin with a lower epoch than this server has now.
+            self.restart(ensemble[2], {})
+            client = ensemble.client(ensemble[2])
+            client.exists("/")
+            old = client.client_id
+
+            self.join(1, 2, 3)
+            wait_for("it has a new session", lambda client=client, old=old: client.client_id not in (None, old))
+            client.create("/new")
+            ensemble.close()

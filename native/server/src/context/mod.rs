@@ -33,7 +33,7 @@ use trace_mask::TraceMask;
 use zebu_live::checkup::Checkup;
 use zebu_protocol::config::Membership;
 use zebu_protocol::effect::{CloseReason, Serving};
-use zebu_protocol::id::ServerId;
+use zebu_protocol::id::{ServerId, SessionId};
 use zebu_protocol::server::Server;
 use zebu_protocol::wire::notification::ServerState;
 
@@ -123,6 +123,8 @@ pub struct ServerContext {
     pub incidents: Mutex<IncidentLog>,
     /// Those of earlier processes.
     pub journal_file: JournalFile,
+    /// The sessions of a history without znodes that this server has given up.
+    pub ended_sessions: BTreeSet<SessionId>,
 }
 
 impl ServerContext {
@@ -156,6 +158,7 @@ impl ServerContext {
             activity: ActivityCounter::default(),
             incidents: Mutex::new(IncidentLog::new(cfg.id, wall_millis(), true, cfg.storage.fsync_warning)),
             journal_file: JournalFile::open(&cfg.data_dir, cfg.id),
+            ended_sessions: BTreeSet::new(),
             members: Mutex::new(Membership { committed: cfg.ensemble.clone(), proposed: cfg.proposed.clone() }),
             cfg,
         }

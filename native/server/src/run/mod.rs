@@ -22,6 +22,7 @@ use crate::ports::observer_port;
 use crate::space::{self, Monitor, Watched};
 use crate::store::damaged_recovery::{recover_alone, recover_in_ensemble, take_initialize};
 use crate::store::dir::Dirs;
+use crate::store::ended_sessions;
 use crate::store::lineage::{self, LineageWriter};
 use crate::store::live_snapshot::LiveSnapshot;
 use crate::store::members::MemberStore;
@@ -85,6 +86,7 @@ impl Prepared {
         let (dirs, recovered) = read_data_in_thread(&cfg, &metrics)?;
         let lineage = lineage::read(&dirs.snapshots).map_err(RecoveryError::File)?;
         let members = open_members(&mut cfg, &dirs, &recovered, &lineage).map_err(RecoveryError::File)?;
+        let ended_sessions = ended_sessions::read(&dirs.snapshots).map_err(RecoveryError::File)?;
         let last_snapshot = LastSnapshot::found(&dirs.snapshots, recovered.snapshot);
 
         let clients = runtime_of("zebu-clients", cfg.client_threads)?;
@@ -98,8 +100,13 @@ impl Prepared {
         let audit_log = audit.as_ref().map(|audit| audit.log.clone());
         let chosen = clients.block_on(choose_client_ports(&mut cfg, &tls))?;
         let ephemerals = audit_log.clone().map(|log| EphemeralWriter::start(log, &recovered)).transpose()?;
-        let mut context =
-            ServerContext { audit: audit_log, kerberos, tls, ..ServerContext::new(cfg, metrics, last_snapshot) };
+        let mut context = ServerContext {
+            audit: audit_log,
+            kerberos,
+            tls,
+            ended_sessions,
+            ..ServerContext::new(cfg, metrics, last_snapshot)
+        };
         context.tree.audit = ephemerals.as_ref().map(|writer| writer.audit.clone());
         let context = Arc::new(context);
 

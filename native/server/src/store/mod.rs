@@ -14,6 +14,7 @@ pub(crate) mod damaged_recovery;
 pub mod dir;
 pub mod dir_marker;
 pub(crate) mod disk_check;
+pub(crate) mod ended_sessions;
 pub mod epochs;
 mod full_disk;
 pub(crate) mod hosts_file;

@@ -2,16 +2,24 @@
 //! would keep it out of an ensemble. The same goes for a member that was started alone by mistake.
 
 use super::recovery::{RecoveryError, Repair, open_newest};
-use super::{damage_marker, dir_marker, epochs, install, lineage, log_index};
+use super::{damage_marker, dir_marker, ended_sessions, epochs, install, lineage, log_index};
 use crate::support::files::{self, FileError, ReadAhead};
+use std::collections::BTreeSet;
 use std::path::Path;
 use tracing::info;
 use zebu_protocol::disk_integrity::DiskIntegrity;
-use zebu_protocol::id::{Epoch, ServerId, Zxid};
+use zebu_protocol::id::{Epoch, ServerId, SessionId, Zxid};
 use zebu_protocol::server::Recovered;
+use zebu_protocol::wire::txn::TxnBody;
 
 /// A larger snapshot is taken for one with znodes, so that a start doesn't load it twice.
 const MAX_SNAPSHOT_BYTES: u64 = 1 << 20;
+
+/// The end of a history without znodes.
+struct End {
+    last: Zxid,
+    open_sessions: BTreeSet<SessionId>,
+}
 
 /// Prepares the folders for server `id`, if they were used with another id, or without the servers that it joins now.
 pub(super) fn adopt(snapshots: &Path, logs: &Path, id: ServerId, joins_others: bool) -> Result<(), FileError> {
@@ -31,9 +39,12 @@ pub(super) fn adopt(snapshots: &Path, logs: &Path, id: ServerId, joins_others: b
 
     match end_without_znodes(snapshots, logs)? {
         // A new member that still waits for its first leader keeps the id of its disk.
-        Some(Zxid::ZERO) if epochs.accepted == Epoch(0) && !has_other_id => {}
+        Some(End { last: Zxid::ZERO, .. }) if epochs.accepted == Epoch(0) && !has_other_id => {}
         // Other servers may have other sessions under the same zxids, so none of the history can stay.
-        Some(last) if stored.has_nothing_beyond(last) => clear(snapshots, logs)?,
+        Some(End { last, open_sessions }) if stored.has_nothing_beyond(last) => {
+            ended_sessions::add(snapshots, &open_sessions)?;
+            clear(snapshots, logs)?;
+        }
         // No ensemble knows this data under its old id.
         Some(_) | None if was_alone => {}
         Some(_) | None => return Ok(()),
@@ -54,8 +65,8 @@ fn is_whole(snapshots: &Path, logs: &Path) -> Result<bool, FileError> {
     Ok(!dir_marker::has_logs_elsewhere(snapshots, logs)?)
 }
 
-/// The last transaction in the files, if they show that no znode was ever written.
-fn end_without_znodes(snapshots: &Path, logs: &Path) -> Result<Option<Zxid>, FileError> {
+/// The end of the files, if they show that no znode was ever written.
+fn end_without_znodes(snapshots: &Path, logs: &Path) -> Result<Option<End>, FileError> {
     match read_without_znodes(snapshots, logs) {
         Ok(end) => Ok(end),
         Err(RecoveryError::File(error)) => Err(error),
@@ -64,7 +75,7 @@ fn end_without_znodes(snapshots: &Path, logs: &Path) -> Result<Option<Zxid>, Fil
     }
 }
 
-fn read_without_znodes(snapshots: &Path, logs: &Path) -> Result<Option<Zxid>, RecoveryError> {
+fn read_without_znodes(snapshots: &Path, logs: &Path) -> Result<Option<End>, RecoveryError> {
     let mut last = Zxid::ZERO;
     for (zxid, _, path) in files::snapshots(snapshots)? {
         if path.metadata().map_err(FileError::new("can't read", &path))?.len() > MAX_SNAPSHOT_BYTES {
@@ -78,13 +89,18 @@ fn read_without_znodes(snapshots: &Path, logs: &Path) -> Result<Option<Zxid>, Re
     if tree.has_stored_znodes() || tree.applied() < last {
         return Ok(None);
     }
+
+    let mut open_sessions: BTreeSet<SessionId> = tree.sessions().keys().copied().collect();
     while let Some((txn, _)) = reader.next_txn(Repair::No)? {
-        if txn.body.writes_znodes() {
-            return Ok(None);
+        match &txn.body {
+            TxnBody::CreateSession { .. } => _ = open_sessions.insert(txn.header.session),
+            TxnBody::CloseSession { .. } => _ = open_sessions.remove(&txn.header.session),
+            body if body.writes_znodes() => return Ok(None),
+            _ => {}
         }
         last = txn.header.zxid;
     }
-    Ok(Some(last))
+    Ok(Some(End { last, open_sessions }))
 }
 
 /// Removes the history. After a crash at any step, the rest still looks unused, so the next start goes on from there.

@@ -49,7 +49,7 @@ use tokio::time::{sleep, sleep_until};
 use tracing::{Level, debug, enabled, trace};
 use zebu_protocol::client_conn::{ClientConn, ClientConnEffect, Message};
 use zebu_protocol::effect::{CloseReason, ToClient};
-use zebu_protocol::id::{ClientConnId, SessionId};
+use zebu_protocol::id::{ClientConnId, SessionId, Zxid};
 use zebu_protocol::input::{Input, Submission};
 use zebu_protocol::server::ReadStore as _;
 use zebu_protocol::tree::preload::PRELOAD_COUNT;
@@ -587,6 +587,10 @@ impl Connection {
                         if !self.context.limits.admits(request) {
                             self.context.metrics.counters.connection_rejected.fetch_add(1, Relaxed);
                             return self.refuse(Reason::Throttled, "too many clients are connecting at once");
+                        }
+                        if self.context.ended_sessions.contains(&request.session) {
+                            // Its zxid is of another history. Without it, the client learns that its session is gone.
+                            request.last_zxid_seen = Zxid::ZERO;
                         }
                         self.resuming = password::to_core(&self.context, request, self.handle.remote);
                         let deficit = self.context.limits.token_deficit();
