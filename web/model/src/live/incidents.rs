@@ -131,6 +131,10 @@ pub fn writes(t: &Texts, incident: &Incident, from: &str, now_ms: i64) -> String
     let whole_ms = incident.to_ms.unwrap_or(now_ms).saturating_sub(incident.from_ms);
     let least_ms = incident.least_ms.unwrap_or(whole_ms);
     let (key, ms) = match (incident.writes, incident.to_ms) {
+        // It may have been the leader. The election is an incident of its own.
+        (Writes::LeaderStayed, _) if matches!(incident.cause, Some(Cause::SteppedAside(_))) => {
+            (Key::IncidentWritesLeft, 0)
+        }
         (Writes::LeaderStayed, _) => (Key::IncidentWritesStayed, 0),
         (Writes::Refused, _) => (Key::IncidentWritesRefused, 0),
         (Writes::Unknown, _) => (Key::IncidentWritesUnknown, 0),
