@@ -91,6 +91,24 @@ class RemovedFiles(BackupTest):
             self.assert_has(ensemble, expected)
             last.wait_for_log(f"{file.name}: a server wrote this backup")
 
+    def test_servers_that_have_had_an_election_without_files_serve_after_a_restart(self):
+        for settings in ({}, {"dataLogDir": lambda server: server.folder / "log"}):
+            ensemble = self.new(**settings).start()
+            leader, followers = ensemble.leader(), ensemble.followers()
+            self.fill(ensemble)
+            for server in ensemble.servers.values():
+                for folder in server.folder.glob("**/version-2"):
+                    folder.rename(folder.with_name("away"))
+                    folder.mkdir()
+
+            leader.stop()
+            wait_for("the others serve", lambda two=followers: {one.mode() for one in two} == {"leader", "follower"})
+            ensemble.client(followers[0]).create("/after-the-election")
+            expected = znodes(ensemble, followers[0])
+            for server in followers:
+                server.stop()
+            self.assert_has(ensemble.start(), expected)
+
     def test_a_server_with_all_its_files_saves_nothing(self):
         for size in (1, 3):
             ensemble = self.new(size, snapCount=20).start()

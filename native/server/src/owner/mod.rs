@@ -62,7 +62,15 @@ const LAST_PACKETS: Duration = Duration::from_millis(20);
 /// How long a leader that is stopped waits for the commits of its last proposals.
 const LAST_COMMITS: Duration = Duration::from_secs(1);
 
-/// Runs the server until a shutdown is requested (`None`) or the core stops with an error. Only a server of the demo has
+/// How a server has ended.
+pub struct Ending {
+    /// The error with which the core has stopped.
+    pub halted: Option<HaltReason>,
+    /// It was shut down, and its tree has every transaction that it has ever acknowledged.
+    pub is_tree_complete: bool,
+}
+
+/// Runs the server until a shutdown is requested or the core stops with an error. Only a server of the demo has
 /// `cut_links`. The tasks of `runtime` run on this thread, between two batches.
 pub fn run(
     runtime: Runtime,
@@ -72,7 +80,7 @@ pub fn run(
     mut readers: Readers,
     lineage: LineageWriter,
     cut_links: Option<CutLinks>,
-) -> Option<HaltReason> {
+) -> Ending {
     let context = &outputs.context;
     let clock = context.clock;
     server.offer_disk(context.last_snapshot.get().0);
@@ -117,7 +125,12 @@ pub fn run(
     if !owner.is_killed {
         owner.finish();
     }
-    owner.halted
+
+    let peer = owner.server.peer();
+    let is_shut_down = owner.halted.is_none() && !owner.is_killed;
+    let has_applied_all = context.tree.read(|state| state.tree.applied()) == peer.state().history.last();
+    let is_trusted = !peer.lacks_data() && !peer.is_tree_tentative();
+    Ending { halted: owner.halted, is_tree_complete: is_shut_down && has_applied_all && is_trusted }
 }
 
 /// The core's server, and everything else that only the owner thread uses.

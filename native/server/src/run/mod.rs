@@ -246,11 +246,14 @@ impl OwnerStart {
             outputs.members_changed(server.peer().members());
         }
 
-        let halted = owner::run(runtime, server, fx, &outputs, readers, lineage_writer, cut_links);
+        let ending = owner::run(runtime, server, fx, &outputs, readers, lineage_writer, cut_links);
 
         outputs.storage.stop();
-        rescue_if_files_are_gone(&outputs.context);
-        halted
+        rescue_if_files_are_gone(context);
+        if ending.is_tree_complete {
+            put_back_if_only_epochs_are_left(context, &dir);
+        }
+        ending.halted
     }
 }
 
@@ -276,6 +279,22 @@ fn rescue_if_files_are_gone(context: &ServerContext) {
             "the data in memory is lost. Don't stop other servers that have lost files, and see \"Removed files\" in \
              docs/operations.md before you start a server"
         ),
+    }
+}
+
+/// Suppose that all files were removed, and an election has then written the epochs again. They would show a loss at the
+/// next start, and nobody could lead. But with its promises and all of its history, this server has lost nothing.
+fn put_back_if_only_epochs_are_left(context: &ServerContext, dir: &Path) {
+    if !context.has_served.load(Relaxed) {
+        return;
+    }
+
+    let logs = context.cfg.data_log_dir.join("version-2");
+    let on_progress = || context.has_rescued_more.store(true, Relaxed);
+    match rescue::put_back(dir, &logs, &context.tree, on_progress) {
+        Ok(Some(file)) => warn!("only the epoch files were left, so all data from memory is in {} too", file.display()),
+        Ok(None) => {}
+        Err(error) => warn!("{error}; the data from memory is not put back into the data directory"),
     }
 }
 

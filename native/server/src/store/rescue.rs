@@ -1,13 +1,14 @@
 //! Saves the tree of a server that ends after its files were removed, since its memory may have the only copy.
 //!
 //! The file is a backup outside `version-2`, and no start loads it. As a snapshot it would let a member vote without its
-//! promises and its last proposals.
+//! promises and its last proposals. Only a server that still has both may [`put_back`] its tree.
 
 use super::live_snapshot::LiveSnapshot;
-use super::snapshots;
+use super::shared_tree::SharedTree;
+use super::{epochs, snapshots};
 use crate::support::files::{self, FileError};
 use std::path::{Path, PathBuf};
-use zebu_protocol::disk::names::Compression;
+use zebu_protocol::disk::names::{self, Compression};
 
 const PREFIX: &str = "from-memory.";
 const SUFFIX: &str = ".snapshot";
@@ -60,12 +61,38 @@ fn warning(backup: &Path) -> String {
 
 /// Writes the backup into `dir`, and returns its path.
 pub(crate) fn write(dir: &Path, snapshot: LiveSnapshot, on_progress: impl Fn()) -> Result<PathBuf, FileError> {
-    let zxid = snapshot.zxid();
-    let path = dir.join(format!("{PREFIX}{:x}{SUFFIX}", zxid.0));
+    let path = dir.join(format!("{PREFIX}{:x}{SUFFIX}", snapshot.zxid().0));
+    write_as(&path, snapshot, on_progress)?;
+    Ok(path)
+}
 
+/// Writes the tree as a snapshot, if the folders have the epochs but no data. Returns its path. The tree must have all
+/// transactions of the server.
+pub(crate) fn put_back(
+    snapshot_dir: &Path,
+    log_dir: &Path,
+    tree: &SharedTree,
+    on_progress: impl Fn(),
+) -> Result<Option<PathBuf>, FileError> {
+    if epochs::both_if_valid(snapshot_dir).is_none() {
+        return Ok(None);
+    }
+    // Files that are left may have gaps, which a newer snapshot would hide.
+    if !files::snapshots(snapshot_dir)?.is_empty() || !files::logs(log_dir)?.is_empty() {
+        return Ok(None);
+    }
+
+    let snapshot = LiveSnapshot::begin(tree);
+    let path = snapshot_dir.join(names::snapshot(snapshot.zxid(), Compression::None));
+    write_as(&path, snapshot, on_progress)?;
+    Ok(Some(path))
+}
+
+fn write_as(path: &Path, snapshot: LiveSnapshot, on_progress: impl Fn()) -> Result<(), FileError> {
+    let zxid = snapshot.zxid();
     // The log has ended, so it needs no reserve.
-    snapshots::create(&path, Compression::None, 0, |out| {
+    snapshots::create(path, Compression::None, 0, |out| {
         snapshot.write_file(Some(zxid), |piece| out.write_all(&piece).inspect(|()| on_progress()))
     })?;
-    Ok(path)
+    Ok(())
 }
