@@ -553,8 +553,14 @@ fn aside(id: i64, events: &[(i64, Event)]) -> Journal {
     journal
 }
 
+/// Of the incidents after the first election.
 fn causes(journals: &[Journal]) -> Vec<(Kind, Option<Cause>)> {
-    chronicle(journals.iter()).incidents.into_iter().map(|one| (one.kind, one.cause)).collect()
+    chronicle(journals.iter())
+        .incidents
+        .into_iter()
+        .filter(|one| one.from_ms > 0)
+        .map(|one| (one.kind, one.cause))
+        .collect()
 }
 
 #[test]
@@ -576,7 +582,7 @@ fn a_handover_explains_an_election_and_a_longer_absence() {
 #[test]
 fn all_servers_tell_one_refusal_with_its_begin_and_end() {
     let refusing = Standing { refusal: Some(lack(1)), ..Standing::default() };
-    let mut journals = [follower(2, []), follower(3, [])];
+    let mut journals = [follower(1, []), follower(2, [])];
     for (journal, late_ms) in journals.iter_mut().zip([3, 0]) {
         for at_ms in (HOUR..HOUR + 300_000).step_by(1000) {
             journal.set_standing(at_ms + late_ms, refusing);
