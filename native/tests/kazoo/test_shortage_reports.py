@@ -69,7 +69,7 @@ class ShortageReports(LiveTest):
         report = self.report()
         self.assertEqual((self.status()[0], report["healthy"], report["growthRefused"]), (0, True, None))
         self.assertEqual(report["servers"][short.id - 1]["shortOf"], "disk")
-        self.assertEqual(self.can_stop(), [short.id])
+        self.assertEqual(self.can_stop(), [1, 2, 3])
 
         # It follows until the next transaction.
         wait_for("it steps aside", lambda: client.set("/before", b"") and "stepped aside" in self.status()[1])

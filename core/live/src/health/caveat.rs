@@ -11,7 +11,7 @@ use zebu_protocol::id::ServerId;
 pub enum Caveat {
     /// The last write of a remaining voter took so many milliseconds. Each write may then wait for that disk.
     SlowDisk { server: ServerId, ms: u64 },
-    /// This remaining voter is short of disk or memory, so new data is refused with or without the stop.
+    /// This remaining voter is short of disk or memory, so new data is refused while the quorum needs it.
     NoRoom(ServerId),
     /// The remaining servers may have limits on connections or memory.
     RoomForClients,
@@ -27,7 +27,7 @@ impl fmt::Display for Caveat {
             Caveat::SlowDisk { server, ms } => {
                 write!(f, "writes may become slow: the disk of server {server} has just taken {ms} ms")
             }
-            Caveat::NoRoom(server) => write!(f, "new data stays refused: server {server} has no room"),
+            Caveat::NoRoom(server) => write!(f, "server {server} has no room, so new data is refused while the quorum needs it"),
             Caveat::RoomForClients => f.write_str("not checked: whether the others have room for its clients"),
             Caveat::LargeMessages => f.write_str("not checked: whether large messages pass between the others"),
             Caveat::Handshakes(ids) => {

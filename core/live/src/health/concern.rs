@@ -20,7 +20,7 @@ pub enum Concern {
     /// A write has not reached its disk within so many milliseconds.
     DiskWaits(u64),
     DiskFull,
-    /// It is short of disk or memory, so it is a failed server for new data.
+    /// It is short of disk or memory, and a server that would not refuse new data for it leads or may lead.
     NoRoom,
     /// It has left the service to the others for a lack of this.
     SteppedAside(Resource),

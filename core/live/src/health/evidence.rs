@@ -277,10 +277,10 @@ impl Evidence {
 
     /// Whether short servers count for a quorum.
     ///
-    /// While growth is refused anyway they do, or nobody could restart them with more room. But a foreign server may
-    /// become the leader, which refuses nothing.
+    /// A Zebu leader refuses growth while it needs one, and all else goes on. So a rolling restart need not wait for
+    /// room. But a foreign server may become the leader, which refuses nothing.
     fn counts_short_servers(&self) -> bool {
-        self.refused_for().is_some() && !self.servers.values().any(Examined::is_foreign)
+        !self.servers.values().any(Examined::is_foreign)
     }
 
     /// A server with a full disk or without its files may still log some writes. Other lists and handshakes only matter

@@ -142,10 +142,11 @@ fn a_silent_server_that_the_leader_has_dropped_is_no_spare() {
 }
 
 #[test]
-fn a_short_voter_is_one_failed_server() {
+fn a_short_voter_does_not_keep_a_rolling_restart_waiting() {
     let evidence = short(three(), &[2]);
     let health = evidence.health();
-    assert_eq!((answers(&evidence).as_str(), health.writes, health.spare), ("nyn", WriteState::Ready, Some(0)));
+    assert_eq!((answers(&evidence).as_str(), health.writes, health.spare), ("yyy", WriteState::Ready, Some(1)));
+    assert!(health.servers[0].caveats.contains(&Caveat::NoRoom(ServerId(2))));
     assert_eq!(answers(&short(zebu(members(5, "")), &[2])), "yyyyy");
 
     let aside = changed(three(), &[2], |server| *server = Concern::SteppedAside(Resource::Memory).into());

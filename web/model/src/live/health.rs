@@ -208,7 +208,7 @@ pub fn verdict(t: &Texts, ServerHealth { verdict, caveats, .. }: &ServerHealth) 
 fn caveat(t: &Texts, caveat: &Caveat) -> String {
     match caveat {
         Caveat::SlowDisk { server, ms } => t.fill(Key::CaveatSlowDisk, &[("id", server), ("time", &length(t, *ms))]),
-        Caveat::NoRoom(id) => t.fill(Key::HealthWritesNoRoom, &[("id", id)]),
+        Caveat::NoRoom(id) => t.fill(Key::CaveatNoRoom, &[("id", id)]),
         Caveat::RoomForClients => t.t(Key::CaveatRoom),
         Caveat::LargeMessages => t.t(Key::CaveatLargeMessages),
         Caveat::Handshakes(ids) => t.fill(Key::CaveatHandshakes, &[("servers", &t.servers(ids))]),
