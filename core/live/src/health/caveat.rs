@@ -27,7 +27,9 @@ impl fmt::Display for Caveat {
             Caveat::SlowDisk { server, ms } => {
                 write!(f, "writes may become slow: the disk of server {server} has just taken {ms} ms")
             }
-            Caveat::NoRoom(server) => write!(f, "server {server} has no room, so new data is refused while the quorum needs it"),
+            Caveat::NoRoom(server) => {
+                write!(f, "server {server} has no room, so new data is refused while the quorum needs it")
+            }
             Caveat::RoomForClients => f.write_str("not checked: whether the others have room for its clients"),
             Caveat::LargeMessages => f.write_str("not checked: whether large messages pass between the others"),
             Caveat::Handshakes(ids) => {

@@ -100,7 +100,7 @@ impl Room {
         Some((self.disk.max(self.memory)?, resource))
     }
 
-    /// What this server lacks to follow a leader with this much data.
+    /// What this server lacks to hold this much data in place of its own.
     pub(crate) fn lacks_for(&self, data: DataSize) -> Option<Resource> {
         if data.in_memory().saturating_sub(self.data.in_memory()) > self.growth_in_memory {
             return Some(Resource::Memory);
@@ -108,10 +108,6 @@ impl Room {
         if data.bytes.saturating_sub(self.data.bytes) > self.growth_on_disk {
             return Some(Resource::Disk);
         }
-
-        // Suppose that this server is full of data which clients have deleted since it left. It only gets room by
-        // following again.
-        let has_shrunk = data.in_memory() < self.data.in_memory() / 4 * 3;
-        if has_shrunk { None } else { self.full }
+        None
     }
 }

@@ -27,6 +27,9 @@ pub(super) struct Contact {
     /// How much data it has, if its driver measures. A server without room for that much doesn't follow it.
     #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "Option::is_none"))]
     pub(super) data: Option<DataSize>,
+    /// It is short of disk or memory.
+    #[cfg_attr(feature = "checkpoint", serde(default, skip_serializing_if = "core::ops::Not::not"))]
+    pub(super) is_short: bool,
 }
 
 impl Contact {
@@ -37,7 +40,8 @@ impl Contact {
         let busy = if self.is_busy { " busy=1" } else { "" };
         let lost = if self.is_lost { " lost=1" } else { "" };
         let data = self.data.map(|data| format!(" bytes={} znodes={}", data.bytes, data.znodes)).unwrap_or_default();
-        format!("{CONTACT}hears={hears} backs={backs}{quorum}{busy}{lost}{data}\n{config}")
+        let short = if self.is_short { " short=1" } else { "" };
+        format!("{CONTACT}hears={hears} backs={backs}{quorum}{busy}{lost}{data}{short}\n{config}")
     }
 
     /// Splits a text into the contact, if it has one, and the configuration.
@@ -54,6 +58,7 @@ impl Contact {
                 "quorum" => contact.has_quorum = Some(value == "1"),
                 "busy" => contact.is_busy = value == "1",
                 "lost" => contact.is_lost = value == "1",
+                "short" => contact.is_short = value == "1",
                 // A size that can't be read counts as 0, which keeps nobody out.
                 "bytes" => contact.data.get_or_insert_default().bytes = value.parse().unwrap_or(0),
                 "znodes" => contact.data.get_or_insert_default().znodes = value.parse().unwrap_or(0),

@@ -12,9 +12,10 @@ use crate::collections::{BTreeMap, BTreeSet};
 use crate::id::{ConnId, ServerId, Zxid};
 use crate::input::Input;
 use crate::protocol_event::{PhaseName, StandDown};
-use crate::space::{Resource, Room, Shortage};
+use crate::space::{DataSize, Resource, Room, Shortage};
 use crate::time::Instant;
 use crate::wire::peer::{PeerMsg, SHORTAGE};
+use crate::zab::comment_lines::Contact;
 use crate::zab::{Peer, Role, StepContext};
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -244,27 +245,44 @@ impl Peer {
         self.state.members.has_quorum(&others).then_some(now + HEAD_START)
     }
 
-    /// Whether this server has no room to follow `leader`, whose `supporters` are a quorum without it.
+    /// Whether this server leaves `leader` to its other `supporters`, because it has no room to follow.
     pub(super) fn stays_aside(&mut self, leader: ServerId, supporters: &BTreeSet<ServerId>) -> bool {
         let me = self.state.config.id;
-        let Some(lacking) = self.lacks_room_to_follow(leader) else { return false };
-
-        let others = supporters.iter().copied().filter(|server| *server != me).collect();
+        let Some(room) = self.room() else { return false };
+        let mut others = supporters.clone();
+        others.remove(&me);
         if leader == me || !self.state.members.has_quorum(&others) {
             return false;
         }
-        self.shortages.aside = Some(lacking);
-        true
-    }
 
-    fn lacks_room_to_follow(&self, leader: ServerId) -> Option<Resource> {
-        let room = self.room()?;
-        let contact = self.state.peers.get(&leader).and_then(|info| info.contact);
-        match contact.and_then(|contact| contact.data) {
-            Some(data) => room.lacks_for(data),
+        let lacking = match self.contact_of(leader).and_then(|contact| contact.data) {
+            Some(data) => room.lacks_for(data).or_else(|| self.would_leave_again(room, data, &others)),
             // Apache's server doesn't say how much data it has. Only too little memory would end this server.
             None if room.full == Some(Resource::Memory) => room.full,
             None => None,
+        };
+        if lacking.is_some() {
+            self.shortages.aside = lacking;
         }
+        lacking.is_some()
+    }
+
+    /// What this server would step aside for, right after it has joined a leader with this much data.
+    fn would_leave_again(&self, room: &Room, data: DataSize, others: &BTreeSet<ServerId>) -> Option<Resource> {
+        // Suppose that this server is full of data which clients have deleted since it left. It only gets room by
+        // following again.
+        if data.in_memory() < room.data.in_memory() / 4 * 3 {
+            return None;
+        }
+
+        // Suppose that all disks are full, and the servers are restarted one by one. The leader refuses growth, so each
+        // can follow as before.
+        let is_short = |server: ServerId| self.contact_of(server).is_some_and(|contact| contact.is_short);
+        let with_room = others.iter().copied().filter(|server| !is_short(*server)).collect();
+        if self.state.members.has_quorum(&with_room) { room.full } else { None }
+    }
+
+    fn contact_of(&self, server: ServerId) -> Option<Contact> {
+        self.state.peers.get(&server)?.contact
     }
 }

@@ -112,6 +112,9 @@ impl Consequence {
             Consequence::None => {
                 "writes go on, since the other servers have room; this one follows as long as it can".into()
             }
+            Consequence::Refusal(Restriction::AllButDeletes) => {
+                "refusing all writes except deletes; reads and sessions go on".into()
+            }
             Consequence::Refusal(restriction) => format!(
                 "refusing {restriction} with the error BadArguments; reads, deletes and sessions go on, and small writes \
                  as long as a reserve lasts"

@@ -171,6 +171,25 @@ fn a_server_that_has_stepped_aside_returns_when_the_quorum_needs_it() {
 }
 
 #[test]
+fn full_servers_follow_again_after_a_rolling_restart() {
+    let mut net = Net::measuring(3);
+    for id in 1..=3 {
+        net.set_room(id, full(Resource::Disk));
+    }
+
+    for id in 1..=3 {
+        net.kill(id);
+        net.run(3 * SECOND);
+        net.hold(id);
+        net.start(id);
+        net.servers.get_mut(&ServerId(id)).unwrap().as_mut().unwrap().set_room(full(Resource::Disk));
+        net.release(id, usize::MAX);
+        net.run(SECOND);
+        assert!((1..=3).all(|id| net.serves(id)), "after the restart of {id}");
+    }
+}
+
+#[test]
 fn a_server_stays_out_while_the_data_does_not_fit() {
     let with_size = |bytes| Room { data: DataSize::new(bytes, 1), ..Room::default() };
     let mut net = Net::measuring(3);

@@ -136,7 +136,8 @@ impl Peer {
         };
         let is_lost = self.state.integrity.is_lost();
         let data = self.room().map(|room| room.data);
-        Contact { hears: self.state.heard(server, now).is_some(), backs, has_quorum, is_busy, is_lost, data }
+        let is_short = self.room().is_some_and(|room| room.shortage().is_some());
+        Contact { hears: self.state.heard(server, now).is_some(), backs, has_quorum, is_busy, is_lost, data, is_short }
     }
 
     /// What this server says about its backers while it looks for a leader.
@@ -246,7 +247,15 @@ mod tests {
         for has_quorum in [None, Some(false), Some(true)] {
             let (is_busy, is_lost) = (has_quorum.is_some(), has_quorum == Some(false));
             let data = has_quorum.map(|_| crate::space::DataSize::new(5000, 7));
-            let contact = Contact { hears: true, backs: has_quorum.is_none(), has_quorum, is_busy, is_lost, data };
+            let contact = Contact {
+                hears: true,
+                backs: has_quorum.is_none(),
+                has_quorum,
+                is_busy,
+                is_lost,
+                data,
+                is_short: is_lost,
+            };
             assert_eq!(Contact::detach(&contact.attach("version=0")), (Some(contact), "version=0"));
         }
         assert_eq!(Contact::detach("version=0"), (None, "version=0"));
