@@ -1,13 +1,24 @@
 """Failed multi requests. After applying one, an Apache server sends and logs it with errors in place of the operations,
-but with the old bodies. Zebu must be able to read such a transaction.
+but with the old bodies. Zebu must be able to read such a transaction. And Apache's servers must be able to apply each multi
+that Zebu logs.
 """
 
 import json
+import struct
 import unittest
 
 from mixed import MixedTest, become, zebu
 
+from ensemble import synced
+from raw import RawClient, create_record, string
+
 ROUNDS = 20
+CREATE, SET_DATA, MULTI, CREATE2 = 1, 5, 14, 15
+
+
+def multi_of(*operations):
+    parts = [struct.pack(">i?i", opcode, False, -1) + record for opcode, record in operations]
+    return b"".join(parts) + struct.pack(">i?i", -1, True, -1)
 
 
 class Multis(MixedTest):
@@ -59,6 +70,35 @@ class Multis(MixedTest):
         for server in ensemble.servers.values():
             server.stop()
             self.assertGreaterEqual(self.readable(server), ROUNDS)
+
+    def test_apache_applies_all_of_a_multi_with_create2(self):
+        """Before 3.7.2 and 3.8.2, it drops a create2 in a logged multi, and all operations after it."""
+        ensemble = self.led_by_the_last("apache", "zebu", "zebu")
+        leader = ensemble.leader()
+        ensemble.client(leader).create("/app")
+
+        # kazoo sends no create2 in a multi.
+        raw = RawClient(leader.client_port, timeout_ms=10_000)
+        self.addCleanup(raw.close)
+        multi = multi_of(
+            (CREATE, create_record("/app/first", 0)),
+            (CREATE2, create_record("/app/second", 0)),
+            (SET_DATA, string("/app") + string("done") + struct.pack(">i", -1)),
+        )
+        self.assertEqual(raw.request(1, MULTI, multi), 0)
+
+        def applied(server):
+            client = synced(ensemble.client(server))
+            return sorted(client.get_children("/app")), client.get("/app")[0]
+
+        for server in ensemble.servers.values():
+            self.assertEqual(applied(server), (["first", "second"], b"done"), f"server {server.id}")
+
+        # Apache's server also replays the log that Zebu has written.
+        leader.stop()
+        become(leader, "apache")
+        ensemble.start()
+        self.assertEqual(applied(leader), (["first", "second"], b"done"))
 
 
 if __name__ == "__main__":
