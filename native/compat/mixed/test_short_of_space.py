@@ -1,4 +1,7 @@
-"""Zebu servers with small disks stay up beside one of Apache's, whoever leads and wherever the client writes."""
+"""Zebu servers with small disks stay up beside Apache's, whoever leads and wherever the client writes."""
+
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 # First, because it adds the folder of `scarcity` to the path.
 from mixed import Mixed, MixedTest, kind_of
@@ -7,39 +10,85 @@ from mixed import Mixed, MixedTest, kind_of
 from ensemble import wait_for
 from scarcity import Filler, mount_disk
 
+# Apache's servers need several times as much heap.
+DISK_MIB = 16
+VALUE_BYTES, IN_FLIGHT = 100_000, 10
+# So many rounds of a filler are more than a disk takes.
+ROUNDS = DISK_MIB + 4
+
 
 class Scarcity(MixedTest):
-    def fill(self, leading: str, writing: str) -> None:
-        kinds = ["zebu", "zebu", "apache"] if leading == "apache" else ["apache", "zebu", "zebu"]
+    def begin(self, *kinds):
+        """The last kind leads. Only Zebu's servers have small disks."""
         ensemble = self.ensemble = Mixed(self._testMethodName, kinds, **{"autopurge.purgeInterval": 1})
-        ours = [server for server in ensemble.servers.values() if kind_of(server) == "zebu"]
-        for server in ours:
-            mount_disk(self, server.folder / "version-2", 40)
+        self.ours = [server for server in ensemble.servers.values() if kind_of(server) == "zebu"]
+        for server in self.ours:
+            mount_disk(self, server.folder / "version-2", DISK_MIB)
         self.addCleanup(ensemble.close)
 
-        early = ensemble.start().leader()
-        if kind_of(early) != leading:
-            early.kill()
-            wait_for(f"{leading} leads", lambda: kind_of(ensemble.leader()) == leading)
-            ensemble.start()
+        ensemble[3].start()
+        ensemble[2].start()
+        ensemble.all_serve()
+        self.assertIs(ensemble.start().leader(), ensemble[3])
+        return ensemble
 
-        target = next(server for server in ensemble.servers.values() if kind_of(server) == writing)
-        filler = Filler(ensemble.client(target, timeout=30.0), 100_000, 10)
+    def filler(self, server):
+        return Filler(self.ensemble.client(server, timeout=30.0), VALUE_BYTES, IN_FLIGHT)
+
+    def enlarge_disks(self):
+        for server in self.ours:
+            subprocess.run(["mount", "-o", "remount,size=1g", server.folder / "version-2"], check=True)
+
+    def assert_recovery(self, filler):
+        self.ensemble.all_serve()
+        filler.await_room()
+        for server in self.ensemble.servers.values():
+            self.assertEqual(filler.lost(self.ensemble.client(server)), set(), f"server {server.id}")
+
+    def test_apaches_servers_go_on_without_our_full_follower(self):
+        ensemble = self.begin("zebu", "apache", "apache")
+        filler, epoch = self.filler(ensemble[3]), ensemble[3].zxid() >> 32
+        for _ in range(ROUNDS):
+            self.assertFalse(filler.write_some(), "a write was refused")
+        self.assertEqual(len(filler.created), ROUNDS * IN_FLIGHT)
+        ensemble[1].wait_for_log("the disk is full")
+
+        self.enlarge_disks()
+        self.assert_recovery(filler)
+        self.assertEqual(ensemble[3].zxid() >> 32, epoch, "there was an election")
+
+    def fill_our_followers(self, writing):
+        ensemble = self.begin("zebu", "zebu", "apache")
+        filler = self.filler(ensemble[writing])
+
+        def are_full():
+            return all("the disk is full" in server.log.read_text() for server in self.ours)
+
+        def write():
+            for _ in range(ROUNDS):
+                filler.write_some()
+
+        # The writes wait once both disks are full.
+        with ThreadPoolExecutor(1) as thread:
+            writes = thread.submit(write)
+            wait_for("both disks are full", are_full)
+            self.assertGreater(len(filler.created) * VALUE_BYTES, (DISK_MIB << 20) / 2, "they have left early")
+            self.enlarge_disks()
+            writes.result()
+        self.assert_recovery(filler)
+
+    def test_our_followers_take_the_writes_of_apaches_leader_until_they_are_full(self):
+        self.fill_our_followers(writing=3)
+
+    def test_our_followers_pass_on_writes_to_apaches_leader_until_they_are_full(self):
+        self.fill_our_followers(writing=1)
+
+    def test_our_leader_refuses_a_client_of_apaches_follower(self):
+        ensemble = self.begin("apache", "zebu", "zebu")
+        filler = self.filler(ensemble[1])
         for _ in range(2):
             filler.fill()
             ensemble.all_serve()
             filler.delete_most()
             filler.await_room()
-
-        for server in ours:
-            self.assertTrue(server.alive())
-            self.assertEqual(filler.lost(ensemble.client(server)), set())
-
-    def test_a_client_of_apaches_leader(self):
-        self.fill("apache", "apache")
-
-    def test_a_client_of_our_follower(self):
-        self.fill("apache", "zebu")
-
-    def test_a_client_of_apaches_follower(self):
-        self.fill("zebu", "apache")
+        self.assert_recovery(filler)
