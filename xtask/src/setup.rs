@@ -215,6 +215,22 @@ pub fn junit(progress: &ProgressLine) -> Result<String> {
     Ok(jars.join(":"))
 }
 
+/// The class path of Curator's recipes and service discovery, from Debian's packages. Also provides `javac`.
+///
+/// # Errors
+/// They are missing and can't be installed.
+pub fn curator(progress: &ProgressLine) -> Result<String> {
+    const JARS: &str = "zookeeper zookeeper-jute slf4j-api slf4j-nop curator-client curator-framework curator-recipes \
+        curator-x-discovery guava jackson-annotations jackson-core jackson-databind";
+    let jars: Vec<_> = JARS.split(' ').map(|jar| format!("/usr/share/java/{jar}.jar")).collect();
+
+    if !jars.iter().all(|jar| Path::new(jar).is_file()) {
+        apt_install(&["libcurator-recipes-java", "libcurator-discovery-java"], progress)?;
+    }
+    program("javac", "default-jdk-headless", progress)?;
+    Ok(jars.join(":"))
+}
+
 /// The class path of Apache ZooKeeper 3.9. Debian doesn't have this version, but the Python package `pyspark` contains it.
 ///
 /// # Errors

@@ -17,6 +17,7 @@ mod predictions;
 mod procedures;
 mod report;
 mod shells;
+mod shortages;
 mod stalls;
 mod stories;
 mod tls;
@@ -68,6 +69,11 @@ pub const TASKS: &[Task] = &[
     Task { name: "power", about: "100 power failures, with one server and with three servers", run: power::run },
     Task { name: "stalls", about: "waits of other clients during each request, on a large server", run: stalls::run },
     Task { name: "procedures", about: "changes of the members in many orders, under writes", run: procedures::run },
+    Task {
+        name: "shortages",
+        about: "full disks and memory under Curator's and kazoo's recipes, beside Apache ZooKeeper",
+        run: shortages::run,
+    },
     Task { name: "predictions", about: "outages that `zebu explore` predicts, on real servers", run: predictions::run },
     Task {
         name: "predictions-apache",
