@@ -52,6 +52,7 @@ kinds! {
     Sync = "SYNC",
     CommitAndActivate = "COMMITANDACTIVATE",
     InformAndActivate = "INFORMANDACTIVATE",
+    Shortage = "SHORTAGE",
     Unknown = "UNKNOWN",
 
     // Connections and clients

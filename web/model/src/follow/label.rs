@@ -22,6 +22,7 @@ impl Wording<'_> {
             Kind::Revalidate if message.is_reply => Key::FollowLabelSession,
             Kind::Revalidate => Key::FollowLabelAskSession,
             Kind::Sync => Key::FollowLabelSynced,
+            Kind::Shortage => Key::FollowLabelShortage,
             Kind::Unknown | Kind::Frame | Kind::Unreadable => Key::FollowLabelUnknown,
 
             Kind::Vote if message.subject == Subject::Inquiry => Key::FollowLabelAskVote,

@@ -89,6 +89,7 @@ pub fn explanation(kind: MessageKind) -> Key {
         MessageKind::Request => Key::LegendMessageREQUEST,
         MessageKind::Sync => Key::LegendMessageSYNC,
         MessageKind::Revalidate => Key::LegendMessageREVALIDATE,
+        MessageKind::Shortage => Key::LegendMessageSHORTAGE,
         MessageKind::Connect => Key::LegendMessageCONNECT,
         MessageKind::WatchEvent => Key::LegendMessageEVENT,
         _ => Key::LegendMessageOther,
