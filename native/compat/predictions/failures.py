@@ -54,8 +54,7 @@ async def pause(testbed: Testbed, location: Json, duration: float) -> None:
 async def full_disk(testbed: Testbed, location: Json, duration: float) -> None:
     assert math.isinf(duration), "the disk stays full"
     for host in testbed.hosts_at(location):
-        host.set_sync_time(-1)
-        host.is_full = True
+        host.fill_disk()
 
 
 async def lost_disk(testbed: Testbed, location: Json, duration: float) -> None:

@@ -78,7 +78,7 @@ async def observe(testbed: Testbed, pair: Pair, phase: float) -> Figures:
             task.cancel()
 
     assert testbed.relay.is_alive(), "the relay has failed"
-    assert all(host.alive() for host in testbed.hosts if host.process and not host.is_full), "a server has ended"
+    assert all(host.alive() for host in testbed.hosts if host.process and not host.may_exit), "a server has ended"
     return figures
 
 

@@ -5,9 +5,11 @@ import itertools
 import math
 import os
 import pathlib
+import shutil
 
 import programs
 from ensemble import wait_for
+from hosts import run
 from kazoo.client import KazooClient
 from machines import OBSERVER, VOTER, Machine, member_line, write_config
 from pairs import Json
@@ -18,6 +20,7 @@ SETTINGS = {"preAllocSize": 64, "admin.enableServer": "false", "standaloneEnable
 READ_ONLY = dict.fromkeys(["readonlymode.enabled", "localSessionsEnabled", "localSessionsUpgradingEnabled"], "true")
 # No fault affects this address, from which the servers are asked for their state.
 MONITOR = "10.0.2.200"
+LAST_BYTES = 1 << 20
 
 
 class Host(Machine):
@@ -25,9 +28,10 @@ class Host(Machine):
         super().__init__(member["id"], folder / f"server{member['id']}")
         self.host = f"10.0.1.{self.id + 1}"
         self.role = OBSERVER if member.get("observer") else VOTER
-        self.is_full = self.is_paused = False
+        self.may_exit = self.is_paused = False
         self._library, self._boots = library, 0
         self.folder.mkdir(parents=True)
+        run("mount", "-t", "tmpfs", "tmpfs", self.folder)
         self.write_id()
 
     def boot(self, relay: Relay) -> None:
@@ -41,6 +45,20 @@ class Host(Machine):
 
     def set_sync_time(self, microseconds: int) -> None:
         programs.set_sync_time(self.folder, microseconds)
+
+    def fill_disk(self) -> None:
+        if self.program:
+            # Apache's server doesn't measure its disk. It exits at the first write that fails.
+            self.set_sync_time(-1)
+            self.may_exit = True
+            return
+
+        # The server may still write before the new size counts.
+        size = shutil.disk_usage(self.folder).used + LAST_BYTES
+        run("mount", "-o", f"remount,size={size}", self.folder)
+        with (self.folder / "other-files").open("wb", buffering=0) as file:
+            # It writes as much as fits.
+            file.write(bytes(size))
 
     def _namespace(self) -> str:
         return f"server{self.id}-{self._boots}"
