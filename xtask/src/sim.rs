@@ -20,7 +20,10 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(3600);
 const FIRST_SEEDS: u64 = 200;
 
 /// The number of seeds of all modes together in `compat`, unless `ZEBU_SIM_SEEDS` is set.
-const MANY_SEEDS: u64 = 12_000;
+const MANY_SEEDS: u64 = 14_000;
+
+/// The further seeds with shortages in `compat`. Their rare cases need several servers to get short at the right moments.
+const SHORTAGE_SEEDS: u64 = 20_000;
 
 /// The options of each mode of `zebu sim`.
 const MODES: &[&[&str]] = &[
@@ -29,6 +32,7 @@ const MODES: &[&[&str]] = &[
     &["--reconfig"],
     &["--local-sessions"],
     &["--operator"],
+    &["--shortages"],
     &["--failures", "power-cut,dead-connection,busy-server,hung-disk,mixed-lists,late-clients,partial-repair"],
 ];
 
@@ -61,7 +65,9 @@ pub fn many_seeds(zebu: &Path, progress: &ProgressLine) -> Result<Outcome> {
         Ok(text) => text.parse().context("ZEBU_SIM_SEEDS must be a number")?,
         Err(_) => MANY_SEEDS,
     };
-    each_mode(zebu, seeds.div_ceil(MODES.len() as u64), progress)
+    let mut outcome = each_mode(zebu, seeds.div_ceil(MODES.len() as u64), progress)?;
+    outcome.add(Outcome::check(simulate(zebu, SHORTAGE_SEEDS, &["--shortages", "--from", "100001"], progress)?));
+    Ok(outcome)
 }
 
 fn each_mode(zebu: &Path, seeds: u64, progress: &ProgressLine) -> Result<Outcome> {

@@ -96,7 +96,7 @@ pub const TASKS: &[Task] = &[
         about: "the Rust tests that search longest, in elections, lessons and exams",
         run: rust_tests::searches,
     },
-    Task { name: "sim", about: "12,000 simulations with random faults", run: |p| sim::many_seeds(&zebu(p)?, p) },
+    Task { name: "sim", about: "34,000 simulations with random faults", run: |p| sim::many_seeds(&zebu(p)?, p) },
     Task {
         name: "exhaustive",
         about: "every order of events of three servers, with large bounds",

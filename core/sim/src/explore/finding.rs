@@ -11,9 +11,7 @@ use alloc::vec::Vec;
 use core::fmt;
 
 /// For whom the findings hold.
-pub const HOLDS_FOR: &str = "These results are for Zebu's servers. Apache ZooKeeper differs in some failures. \
-    A voter that is short of disk or memory is not simulated: \
-    all servers then refuse new data until it has room.";
+pub const HOLDS_FOR: &str = "These results are for Zebu's servers. Apache ZooKeeper differs in some failures.";
 
 /// One sentence about a deployment.
 #[derive(Clone, Debug, PartialEq, Eq)]

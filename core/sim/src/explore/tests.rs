@@ -1,11 +1,14 @@
 use super::*;
+use crate::sim::World;
 use crate::sim::check::Rule;
 use crate::sim::deployment::{Deployment, Location, Preset, Site};
 use crate::sim::timed_fault::{Failure, FailureSpec, FaultSpec, TimedFault};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
+use core::time::Duration;
 use zebu_protocol::config::BrokenRule;
 use zebu_protocol::id::ServerId;
+use zebu_protocol::time::Instant;
 
 fn report(deployment: &Deployment) -> Report {
     Exploration::new(deployment, Options { seeds: 1, ..Options::default() }).unwrap().finish().unwrap()
@@ -259,6 +262,25 @@ fn full_disks_stop_writes_until_they_have_room() {
     let full = |for_ms| [1, 2].map(|id| FaultSpec::new(FailureSpec::FullDisk(server(id)), 0, for_ms));
     assert_eq!(outcome_of(&with_servers(3), &full(None)).stop, Some(Stop::NoQuorum));
     assert_eq!(outcome_of(&with_servers(3), &full(Some(5000))).stop, None);
+}
+
+#[test]
+fn a_server_with_a_full_disk_steps_aside_and_returns_by_itself() {
+    let deployment = with_servers(3);
+    for id in [1, 3].map(ServerId) {
+        let mut world = World::deployed(&deployment, deployment.world_spec(1)).unwrap();
+        world.run_until(Instant::ZERO + Duration::from_secs(3));
+        assert_eq!(world.leader(), Some(ServerId(3)));
+
+        world.add_fault(&FaultSpec::new(FailureSpec::FullDisk(Location::Server(id)), 0, Some(20_000))).unwrap();
+        world.run_until(world.now() + Duration::from_secs(5));
+        assert!(world.processes().running_server(id).unwrap().peer().stepped_aside().is_some());
+        assert_eq!(world.obstacle(), None);
+
+        world.run_until(world.now() + Duration::from_secs(17));
+        assert!(world.processes().iter().all(|process| process.serves() && process.run == 1), "{}", world.summary());
+        assert_eq!(world.leader() == Some(ServerId(3)), id != ServerId(3), "only a full leader hands over");
+    }
 }
 
 #[test]

@@ -46,6 +46,8 @@ pub(crate) enum Due {
     CallEnds { server: ServerId, peer: ServerId, dialled: Instant },
     /// More of a snapshot has passed a connection.
     Transfer { conn: u64 },
+    /// A server measures its disk and its memory.
+    Measure { server: ServerId, run: u32 },
 }
 
 /// The queue.

@@ -52,6 +52,9 @@ pub struct Args {
     /// Let an operator grow, shrink and restore the ensemble, and make mistakes with data directories.
     #[arg(long, conflicts_with_all = ["servers", "model", "reconfig", "failures"])]
     operator: bool,
+    /// Fill disks and memory in every seed. Without options that choose faults or clients, every tenth seed does that.
+    #[arg(long, conflicts_with_all = ["model", "reconfig", "failures", "operator"])]
+    shortages: bool,
     /// Print the digest of each seed's event log, one per line, for comparison with another build.
     #[arg(long, conflicts_with_all = ["broken", "seed"])]
     log_digests: bool,
@@ -76,8 +79,23 @@ pub struct Args {
     no_reduce: bool,
 }
 
+impl Args {
+    /// The sweep that a seed belongs to.
+    fn sweep_of(&self, seed: u64, usual: &Sweep) -> Sweep {
+        let is_plain =
+            !self.model && !self.reconfig && !self.operator && self.failures.is_none() && self.broken.is_none();
+        if is_plain && seed.is_multiple_of(SHORTAGE_RARITY) {
+            return Sweep { failures: FailureModes::SHORTAGES, ..*usual };
+        }
+        *usual
+    }
+}
+
+/// In a plain sweep, one seed of so many has shortages.
+const SHORTAGE_RARITY: u64 = 10;
+
 /// The options that have no meaning for the search alone.
-const SWEEP_OPTIONS: [&str; 12] = [
+const SWEEP_OPTIONS: [&str; 13] = [
     "seeds",
     "from",
     "servers",
@@ -87,13 +105,14 @@ const SWEEP_OPTIONS: [&str; 12] = [
     "reconfig",
     "failures",
     "operator",
+    "shortages",
     "log_digests",
     "trace",
     "no_reduce",
 ];
 
 /// The options that have no meaning without random faults.
-const RANDOM_OPTIONS: [&str; 11] = [
+const RANDOM_OPTIONS: [&str; 12] = [
     "seeds",
     "from",
     "seed",
@@ -103,6 +122,7 @@ const RANDOM_OPTIONS: [&str; 11] = [
     "reconfig",
     "failures",
     "operator",
+    "shortages",
     "log_digests",
     "no_reduce",
 ];
@@ -185,7 +205,13 @@ pub fn run(args: Args) -> ExitCode {
     };
     // The seeds that are known to detect a broken rule do so without further failure modes.
     let usual = if args.broken.is_some() { FailureModes::NONE } else { FailureModes::default() };
-    let failures = if args.operator { FailureModes::OPERATOR } else { args.failures.unwrap_or(usual) };
+    let failures = if args.operator {
+        FailureModes::OPERATOR
+    } else if args.shortages {
+        FailureModes::SHORTAGES
+    } else {
+        args.failures.unwrap_or(usual)
+    };
     let sweep = Sweep { options, failures };
     if args.broken == Some(Broken::OldQuorumOnly) && !args.reconfig {
         say_error!("error: --break old-quorum-only needs --reconfig, since only a reconfiguration has an old quorum");
@@ -198,7 +224,7 @@ pub fn run(args: Args) -> ExitCode {
         return log_digests(&sweep, &args);
     }
     match args.seed {
-        Some(seed) => one(seed, &sweep, &args),
+        Some(seed) => one(seed, &args.sweep_of(seed, &sweep), &args),
         None => many(&sweep, &args),
     }
 }
@@ -298,7 +324,7 @@ fn many(sweep: &Sweep, args: &Args) -> ExitCode {
         }
         Some((seed, outcome)) => {
             say!("first failure: seed {seed} (the {} seed of this run)", nth(seed - args.from + 1));
-            report(*seed, outcome, sweep, args);
+            report(*seed, outcome, &args.sweep_of(*seed, sweep), args);
             ExitCode::FAILURE
         }
     }
@@ -311,7 +337,7 @@ fn work(sweep: &Sweep, args: &Args, totals: &Totals) {
             return;
         }
         let seed = args.from.saturating_add(number);
-        let outcome = guarded(seed, sweep);
+        let outcome = guarded(seed, &args.sweep_of(seed, sweep));
         if let Ok(outcome) = &outcome {
             totals.events.fetch_add(outcome.events, Ordering::Relaxed);
             let ms = u64::try_from(outcome.simulated.as_millis()).unwrap_or(u64::MAX);
@@ -420,6 +446,7 @@ fn report(seed: u64, outcome: &SeedResult, sweep: &Sweep, args: &Args) {
     let local = if args.local_sessions { " --local-sessions" } else { "" };
     let reconfig = if args.reconfig { " --reconfig" } else { "" };
     let operator = if args.operator { " --operator" } else { "" };
+    let shortages = if args.shortages { " --shortages" } else { "" };
     let failures = args.failures.map(|modes| format!(" --failures {modes}")).unwrap_or_default();
-    say!("  zebu sim --seed {seed}{servers}{broken}{model}{local}{reconfig}{operator}{failures} --trace");
+    say!("  zebu sim --seed {seed}{servers}{broken}{model}{local}{reconfig}{operator}{shortages}{failures} --trace");
 }

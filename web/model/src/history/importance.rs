@@ -63,9 +63,10 @@ pub fn importance(event: &TraceEvent) -> Importance {
         TraceEvent::Stopped { .. } | TraceEvent::Halted { .. } | TraceEvent::Violation { .. } => Importance::Highlight,
         TraceEvent::ProtocolStep { what, .. } => step_importance(what.kind),
         TraceEvent::ProtocolViolation { .. } => Importance::Highlight,
-        TraceEvent::SnapshotRefused { .. } | TraceEvent::Failure { .. } | TraceEvent::Stream { .. } => {
-            Importance::Highlight
-        }
+        TraceEvent::SnapshotRefused { .. }
+        | TraceEvent::Failure { .. }
+        | TraceEvent::Stream { .. }
+        | TraceEvent::Space { .. } => Importance::Highlight,
         TraceEvent::Started { .. } => Importance::Step,
         TraceEvent::Paused { .. } | TraceEvent::Resumed { .. } => Importance::Highlight,
         TraceEvent::Asked { .. } | TraceEvent::WatchFired { .. } | TraceEvent::Caught { .. } => Importance::Turn,

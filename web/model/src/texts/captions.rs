@@ -119,6 +119,7 @@ pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
         TraceEvent::ProtocolStep { server, what } => return Some(protocols::caption(t, *server, what)),
         TraceEvent::ProtocolViolation { rule, detail } => violation(t, rule, detail),
         TraceEvent::Failure { what } => (what.clone(), String::new()),
+        TraceEvent::Space { server, what } => faults::space_caption(t, *server, *what),
         TraceEvent::Stream { server, what } => {
             let (text, why) = match what {
                 StreamNotice::Silent => (Key::LiveEvSilent, Key::LiveEvSilentWhy),

@@ -2,7 +2,9 @@
 
 use crate::texts::next_event::place;
 use crate::texts::{Key, Texts};
+use zebu_core::id::ServerId;
 use zebu_core::sim::fault::{Fault, MessageAct, MessageRule, TimerAct};
+use zebu_core::typed::trace::SpaceNotice;
 
 /// The caption of a fault, and what it means.
 pub fn caption(t: &Texts, fault: &Fault) -> (String, String) {
@@ -85,4 +87,15 @@ pub fn rule(t: &Texts, rule: &MessageRule) -> String {
         Key::FaultEventRule,
         &[("act", &act(t, rule.act)), ("what", &what), ("from", &end(rule.from)), ("to", &end(rule.to))],
     )
+}
+
+/// What has happened to the room on a machine, and what follows from it.
+pub fn space_caption(t: &Texts, server: ServerId, notice: SpaceNotice) -> (String, String) {
+    let about = |key| t.fill(key, &[("s", &server)]);
+    match notice {
+        SpaceNotice::DiskFilled { left: 0 } => (about(Key::FaultEventFull), t.t(Key::FaultEventFilledWhy)),
+        SpaceNotice::DiskFilled { .. } => (about(Key::FaultEventNearlyFull), t.t(Key::FaultEventFilledWhy)),
+        SpaceNotice::DiskFreed => (about(Key::FaultEventRoom), String::new()),
+        SpaceNotice::OutOfMemory => (about(Key::FaultEventNoMemory), t.t(Key::FaultEventNoMemoryWhy)),
+    }
 }

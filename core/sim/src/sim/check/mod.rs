@@ -441,12 +441,14 @@ impl Checks {
     }
 
     /// Checks a server after a step.
-    pub(crate) fn check_server(&mut self, index: usize, processes: &[Process]) {
+    pub(crate) fn check_server(&mut self, index: usize, processes: &[Process], has_served: bool) {
         let process = &processes[index];
         let Some(server) = &process.server else { return };
+        // A short leader may hand over in the very step in which it commits.
+        let has_just_left = has_served && server.peer().stepped_aside().is_some();
         // Without serving clients, a server may still have to remove transactions. So may one that serves
         // read-only after a restart.
-        if server.service().serving().is_none() || server.peer().is_tree_tentative() {
+        if !(process.serves() || has_just_left) || server.peer().is_tree_tentative() {
             return;
         }
         let own = &server.peer().state().history;

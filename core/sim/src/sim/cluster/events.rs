@@ -65,6 +65,7 @@ impl Cluster {
             Due::CallEnds { server, peer, dialled } => servers.on_call_ends(cx, net, clients, server, peer, dialled),
             Due::Load => clients.on_load(cx, net, &servers.processes),
             Due::Transfer { conn } => self.on_transfer(conn),
+            Due::Measure { server, run } => servers.on_measure(cx, net, clients, server, run),
             Due::Ready { server, run } => servers.on_ready(cx, net, clients, server, run),
             Due::SendHistory { server, run, conn, request } => {
                 servers.on_send_history(cx, net, clients, (server, run), ConnId(conn), request)
@@ -112,6 +113,7 @@ impl Cluster {
                 self.servers.processes.index_of(server).is_some_and(|i| !self.servers.processes[i].is_running())
             }
             Due::DiskDone { server, run }
+            | Due::Measure { server, run }
             | Due::CompactDone { server, run, .. }
             | Due::SendHistory { server, run, .. } => runs(server, run),
             Due::ReportTouched { server, run } => {

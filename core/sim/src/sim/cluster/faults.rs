@@ -28,7 +28,12 @@ impl Cluster {
             Fault::ForgetRules => self.net.rules.clear(),
             Fault::Timer { server, act } => self.servers.touch_timer(&self.cx, *server, *act),
             Fault::LoseTail { server } => self.servers.on_process(*server, |process| process.disk.lose_tail = true),
-            Fault::DiskFull { server, full } => self.servers.on_process(*server, |process| process.disk.full = *full),
+            Fault::DiskFull { server, full } => {
+                self.servers.on_process(*server, |process| process.disk.full = *full);
+                if !full {
+                    self.servers.free_disk(*server);
+                }
+            }
             Fault::ClockJump { server, millis } => self.servers.on_process(*server, |process| {
                 process.clock.jump(now, *millis);
                 process.set_timer();

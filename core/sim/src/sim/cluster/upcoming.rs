@@ -80,6 +80,9 @@ impl Cluster {
             Due::StallEnds { server, .. } => {
                 (Place::Server(server), format!("a client connection of server {server} continues"), false)
             }
+            Due::Measure { server, .. } => {
+                (Place::Server(server), format!("server {server} measures its free disk and memory"), true)
+            }
             Due::Start { server } => (Place::Server(server), format!("server {server} starts"), false),
             Due::DiskDone { server, .. } => {
                 (Place::Server(server), format!("server {server}'s disk finishes a sync"), false)

@@ -60,10 +60,15 @@ fn beginning<S: serde::Serializer>(snapshot: &Option<(Zxid, Bytes)>, to: S) -> R
     snapshot.as_ref().map(|(zxid, body)| (*zxid, body.slice(..body.len().min(HASHED_BYTES)))).serialize(to)
 }
 
-/// The number of snapshots that are kept. Apache's purge keeps at least three, too.
-const SNAPSHOTS: usize = 3;
-
 impl Media {
+    /// The number of snapshots that are kept. Apache's purge keeps at least three, too.
+    pub const SNAPSHOTS: usize = 3;
+
+    /// All snapshots, oldest first.
+    pub fn snapshots(&self) -> impl Iterator<Item = &(Zxid, Bytes)> {
+        self.older.iter().filter_map(|older| older.snapshot.as_ref()).chain(&self.snapshot)
+    }
+
     /// The zxid of the snapshot.
     pub fn base(&self) -> Zxid {
         self.snapshot.as_ref().map_or(Zxid::ZERO, |(zxid, _)| *zxid)
@@ -128,7 +133,7 @@ pub(crate) struct Disk {
     pub extra: Duration,
     /// The next sync fails.
     pub fail_next: bool,
-    /// The disk is full: every sync fails.
+    /// Every sync fails for a lack of space. A disk with a size makes writes wait instead.
     pub full: bool,
     /// The next crash loses the whole tail.
     pub lose_tail: bool,
@@ -432,7 +437,7 @@ impl Disk {
         let entries = core::mem::replace(&mut self.media.entries, after);
         let snapshot = self.media.snapshot.replace((zxid, body));
         self.media.older.push_back(Older { snapshot, entries });
-        while self.media.older.len() >= SNAPSHOTS {
+        while self.media.older.len() >= Media::SNAPSHOTS {
             self.media.older.pop_front();
         }
     }

@@ -67,6 +67,10 @@ impl FailureModes {
     /// draws its own members and whether it uses `reconfig`, and there is no model.
     pub const OPERATOR: FailureModes = FailureModes(1 << 31);
 
+    /// Instead of failure modes, disks and memory get short (`zebu sim --shortages`). There is no model and no
+    /// `reconfig`.
+    pub const SHORTAGES: FailureModes = FailureModes(1 << 30);
+
     /// The form in links to the lab. So new failure modes must be added after the others.
     pub(crate) const fn bits(self) -> u32 {
         self.0

@@ -3,7 +3,7 @@
 use crate::sim::cluster::Cluster;
 use crate::sim::context::Context;
 use crate::sim::net::Net;
-use crate::sim::process::Processes;
+use crate::sim::process::{Process, Processes};
 use alloc::vec::Vec;
 use core::time::Duration;
 use zebu_protocol::collections::BTreeSet;
@@ -76,6 +76,19 @@ impl Processes {
         members.voters().into_iter().filter(|id| members.may_lead(*id)).collect()
     }
 
+    /// The voters whose disks are full, if the others are no quorum.
+    fn lack_of_disks(&self, cx: &Context) -> Option<Obstacle> {
+        let is_filled = |id: &ServerId| self.of(*id).is_some_and(Process::is_disk_filled);
+        let is_able = |id: &ServerId| self.running_server(*id).is_some() && !is_filled(id);
+        if !self.iter().any(Process::is_disk_filled) {
+            return None;
+        }
+
+        let (together, missing): (Vec<_>, Vec<_>) = self.counting_voters(cx).into_iter().partition(is_able);
+        let has_quorum = self.members(&cx.options).has_quorum(&together.iter().copied().collect());
+        (!has_quorum).then_some(Obstacle::NoQuorum { together, missing })
+    }
+
     fn why_no_leader(&self, cx: &Context, net: &Net) -> Obstacle {
         let members = self.members(&cx.options);
         let could_lead = |id: ServerId| members.may_lead(id) && members.has_quorum(&self.reached_by(net, id));
@@ -121,6 +134,9 @@ impl Processes {
 impl Cluster {
     /// Why writes fail, or `None` if they succeed.
     pub fn obstacle(&self) -> Option<Obstacle> {
+        if let Some(obstacle) = self.servers.processes.lack_of_disks(&self.cx) {
+            return Some(obstacle);
+        }
         let Some(leader) = self.servers.processes.working_leader(&self.cx, &self.net) else {
             return Some(self.servers.processes.why_no_leader(&self.cx, &self.net));
         };

@@ -5,6 +5,7 @@ mod disk_work;
 mod ensemble;
 mod processes;
 mod snapshots;
+pub(super) mod space;
 
 pub(crate) use processes::Processes;
 
@@ -12,6 +13,7 @@ use crate::sim::clock::Clock;
 use crate::sim::command::fault::FaultyServer;
 use crate::sim::disk::{Disk, Media};
 use crate::sim::process::client_lag::ClientLag;
+use crate::sim::process::space::{Monitor, Sizes};
 use crate::sim::running_snapshot::RunningSnapshot;
 use crate::sim::spec::Span;
 use crate::sim::view::ReadView;
@@ -45,6 +47,11 @@ pub(crate) struct Process {
     pub clock: Clock,
     pub rng: Rng,
     pub disk: Disk,
+    /// `None` if its disk and memory have no end, and its server doesn't measure them.
+    pub sizes: Option<Sizes>,
+    pub monitor: Monitor,
+    /// How often the system has ended it for a lack of memory.
+    pub memory_kills: u32,
     /// Records that a planted bug keeps from the disk.
     pub held_records: Vec<(Lsn, Record)>,
     /// How long a sync takes, if that differs from the other servers.
@@ -139,6 +146,9 @@ impl Process {
             clock: Clock::new(ppm),
             rng,
             disk: Disk::new(),
+            sizes: None,
+            monitor: Monitor::default(),
+            memory_kills: 0,
             held_records: Vec::new(),
             sync_time: None,
             counts_syncs: false,
@@ -273,6 +283,7 @@ impl Process {
         self.client_conns.clear();
         self.client_lag = ClientLag::default();
         self.snapshots.clear();
+        self.monitor = Monitor::default();
         self.reads.clear();
         self.touched.clear();
     }
@@ -289,7 +300,7 @@ impl Process {
         let faults = FaultyServer {
             server: self.id,
             disk_ms: millis(self.disk.extra),
-            full: self.disk.full,
+            full: self.disk.full || self.is_disk_filled(),
             fails: self.disk.fail_next,
             loses_tail: self.disk.lose_tail,
             ahead_us: self.clock.ahead_us(now),
@@ -306,6 +317,9 @@ impl Process {
     pub fn digest_into(&self, d: &mut StateHash) {
         d.value(&(self.id, self.clock, &self.rng, &self.disk, self.paused, self.halted, self.run, self.deadline));
         d.value(&self.stretched);
+        if let Some(sizes) = &self.sizes {
+            d.value(sizes);
+        }
         d.value(&(&self.election_conns, &self.touched, &self.deferred));
         if let Some(server) = &self.server {
             d.value(&server.store().0.tree.digest());

@@ -22,6 +22,8 @@ impl Servers {
         let bytes = cx.options.spec.fidelity == Fidelity::Bytes;
         self.processes[index].disk.lose_tail |= self.has_acknowledged_early(cx, index);
         let process = &mut self.processes[index];
+        // Nothing of a write that finds no room is on the disk.
+        process.disk.lose_tail |= !process.has_room_for_sync();
         let server = process.id;
         process.forget();
         let checks = &mut cx.checks;

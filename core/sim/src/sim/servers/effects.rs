@@ -4,7 +4,6 @@ use crate::sim::clients::Clients;
 use crate::sim::context::Context;
 use crate::sim::disk::DiskDone;
 use crate::sim::net::{ConnKind, Net};
-use crate::sim::running_snapshot::Destination;
 use crate::sim::servers::Servers;
 use crate::sim::typed::trace::TraceEvent;
 use crate::sim::view::Place;
@@ -34,13 +33,15 @@ impl Servers {
     }
 
     pub(super) fn drive_all(&mut self, cx: &mut Context, net: &mut Net, clients: &mut Clients, index: usize) {
+        let has_served = self.processes[index].serves();
         let mut fx = core::mem::take(&mut self.fx);
-        while let Some(input) = self.inputs.pop_front() {
+        while let Some(input) = self.next_input(cx, index) {
             let process = &mut self.processes[index];
             let now = process.clock.now(cx.now);
             let Some(server) = &mut process.server else { break };
             server.step(now, input, &mut fx);
             self.carry_out(cx, net, clients, index, &mut fx);
+            self.kill_if_out_of_memory(cx, net, clients, index);
         }
         // What a stopped server has not taken must not reach the next one.
         self.inputs.clear();
@@ -52,9 +53,13 @@ impl Servers {
         process.set_timer();
         process.begin_sync(cx.now, cx.options.spec.disk_sync, &mut cx.queue);
 
-        cx.checks.check_server(index, &self.processes);
+        cx.checks.check_server(index, &self.processes, has_served);
         cx.pass_commits_to_model();
         cx.report_violations();
+    }
+
+    fn next_input(&mut self, cx: &mut Context, index: usize) -> Option<Input> {
+        if self.inputs.is_empty() { self.measure(cx, index) } else { self.inputs.pop_front() }
     }
 
     pub(super) fn carry_out(
@@ -88,12 +93,7 @@ impl Servers {
                 }
                 Effect::Drop { conn, .. } => net.close(cx, conn.0, Place::Server(server), false),
                 Effect::Store { lsn, record } => self.check_and_store(cx, net, clients, index, lsn, record),
-                Effect::Compact { upto } => {
-                    if cx.options.snapshots_from_memory() {
-                        self.processes[index].begin_snapshot(Destination::Disk);
-                    }
-                    self.processes[index].begin_compact(upto, cx.now, cx.options.spec.disk_sync, &mut cx.queue);
-                }
+                Effect::Compact { upto } => self.on_compact(cx, index, upto),
                 Effect::ToClient { conn, msg } => self.pass_to_client_conn(cx, net, clients, index, conn, msg),
                 Effect::Serving(serving) => self.on_serving(cx, net, clients, index, serving),
                 Effect::Halt(why) => {
@@ -134,6 +134,11 @@ impl Servers {
         let index = self.processes.current_run(server, run)?;
         let process = &mut self.processes[index];
         if process.holds_sync(net.stepwise.contains(&Place::Server(server))) {
+            return None;
+        }
+
+        if !process.has_room_for_sync() {
+            process.monitor.is_sync_waiting = true;
             return None;
         }
 
@@ -202,6 +207,7 @@ impl Servers {
         if matches!(record, Record::Install { .. }) {
             self.add_work(cx, index, 1);
         }
+        self.processes[index].monitor.count(&record);
         self.store(cx, index, lsn, record);
     }
 

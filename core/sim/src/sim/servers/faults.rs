@@ -59,6 +59,7 @@ impl Servers {
         process.disk.fail_next = false;
         process.disk.full = false;
         process.disk.lose_tail = false;
+        self.free_disk(server);
     }
 
     pub fn touch_timer(&mut self, cx: &Context, server: ServerId, act: TimerAct) {

@@ -15,6 +15,7 @@ mod limits;
 mod member_lists;
 mod published_bug;
 mod snapshots;
+mod space;
 mod stall;
 mod start;
 mod sync_from_disk;

@@ -68,7 +68,14 @@ impl Servers {
             if let Some((zxid, body)) =
                 self.finish_snapshot(cx, index, Destination::Disk).filter(|(zxid, _)| *zxid > base)
             {
-                self.processes[index].disk.compacted(zxid, body);
+                let process = &mut self.processes[index];
+                if body.len() as u64 > process.free_disk() {
+                    // A real server removes what it has written, and tries again when there is room.
+                    process.monitor.ask_for_snapshot();
+                    return None;
+                }
+                process.disk.compacted(zxid, body);
+                process.monitor.measure_soon();
                 upto = zxid;
             }
         } else if let Err(why) = self.compact_files(cx, index, upto) {

@@ -78,7 +78,9 @@ impl Servers {
         }
         self.carry_out(cx, net, clients, index, &mut fx);
         self.fx = fx;
+        self.kill_if_out_of_memory(cx, net, clients, index);
         self.drive_all(cx, net, clients, index);
+        self.plan_measurement(cx, index);
     }
 
     /// Recovers the state from a server's disk.

@@ -11,6 +11,7 @@ use crate::sim::rule::Rule;
 use crate::sim::spec::{SweepSpec, WorldSpec};
 use crate::sim::sweep::operator::{MACHINES, Operator};
 use crate::sim::sweep::reconfig::RandomReconfig;
+use crate::sim::sweep::shortages::Shortages;
 use crate::sim::sweep::variation::draw_lasting_disk_delay;
 use crate::sim::workload::model::ModelWorkload;
 use crate::sim::workload::plain::PlainWorkload;
@@ -47,6 +48,8 @@ enum Phase {
     OldServers,
     /// The operator's next step, or the next request.
     Operator(Box<Operator>),
+    /// The next shortage, fault, request or check of a seed with shortages.
+    Shortages(Box<Shortages>),
     /// The next fault or request.
     Faults,
     /// A leader, if one is possible with the links that are left. The members had this version when the wait began.
@@ -99,6 +102,9 @@ impl World {
         if FailureModes::from_bits(sweep.failures) == FailureModes::OPERATOR && self.spec().servers == MACHINES {
             driver.load = PlainWorkload::draw(self.spec().seed, 0);
             driver.phase = Phase::Operator(Box::new(Operator::draw(self.spec())));
+            driver.next = Some(Instant::ZERO);
+        } else if FailureModes::from_bits(sweep.failures) == FailureModes::SHORTAGES {
+            driver.phase = Phase::Shortages(Box::new(Shortages::begin(self)));
             driver.next = Some(Instant::ZERO);
         } else if driver.modes.has(FailureMode::MixedLists)
             && !self.spec().reconfig
@@ -208,6 +214,13 @@ impl SweepDriver {
                 }
                 match operator.next_at() {
                     Some(at) => self.next = Some(at.min(self.load.next_at()).max(now)),
+                    None => self.phase = Phase::Done,
+                }
+            }
+            Phase::Shortages(shortages) => {
+                shortages.act(world);
+                match shortages.next_at() {
+                    Some(at) => self.next = Some(at),
                     None => self.phase = Phase::Done,
                 }
             }

@@ -4,6 +4,7 @@
 pub(super) mod driver;
 mod operator;
 pub(in crate::sim) mod reconfig;
+mod shortages;
 mod variation;
 
 // The old name.
@@ -220,6 +221,10 @@ pub fn draw(given: WorldSpec) -> WorldSpec {
     if FailureModes::from_bits(options.failures) == FailureModes::OPERATOR {
         (spec.servers, spec.observers, spec.start) = (operator::MACHINES, 0, StartMode::None);
         spec.reconfig = zebu_protocol::rng::Rng::new(seed).fork(95).below(3) == 0;
+    }
+    if FailureModes::from_bits(options.failures) == FailureModes::SHORTAGES {
+        // Without this, a learner may wait for a snapshot on a disk that has no room for one. No real server does.
+        spec.history_from_disk = true;
     }
     // The quorums of an old and a new list only overlap for certain if all voters are equal.
     if options.varied && !modes.has(FailureMode::MixedLists) {

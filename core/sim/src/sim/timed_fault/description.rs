@@ -55,7 +55,7 @@ pub enum FailureSpec {
     PauseClient(ClientId),
     /// This many clients of a deployment connect at once. If it has fewer, the others open new sessions and stay.
     Reconnect { clients: u32 },
-    /// The disks take no more data. A server ends at its next write, and starts again when the fault ends.
+    /// Other files fill the disks. A server steps aside or hands over, and returns when the fault ends.
     FullDisk(Location),
     /// The servers crash and lose all their files. They start with empty disks when the fault ends.
     LostDisk(Location),

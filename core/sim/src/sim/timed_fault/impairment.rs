@@ -95,7 +95,7 @@ pub(super) fn is_impaired(cluster: &Cluster, impairment: Impairment) -> bool {
         Impairment::NoPower(id) | Impairment::Down(id) | Impairment::Wiped(id) => {
             process(id).is_some_and(|p| !p.is_running())
         }
-        Impairment::DiskFull(id) => process(id).is_some_and(|p| p.disk.full),
+        Impairment::DiskFull(id) => process(id).is_some_and(|p| p.is_disk_filled()),
         Impairment::Loss(from, to) => link(from, to).loss > 0,
         Impairment::Paused(id) => cluster.is_paused(Place::Server(id)),
         Impairment::ClientPaused(id) => cluster.is_paused(Place::Client(id)),
@@ -118,9 +118,7 @@ pub(super) fn impair(cluster: &mut Cluster, impairment: Impairment, size: u32, b
         Impairment::Wiped(server) => {
             cluster.command_if_needed(&Command::Damage { server, what: DiskDamage::Everything });
         }
-        Impairment::DiskFull(server) => {
-            cluster.command_if_needed(&Command::Fault(Fault::DiskFull { server, full: true }));
-        }
+        Impairment::DiskFull(server) => cluster.servers.fill_disk(&mut cluster.cx, server, 0),
         Impairment::Loss(from, to) => {
             let fault = Fault::Unsteady { from, to, jitter_ms: 0, loss_percent: size, copy_percent: 0 };
             cluster.command_if_needed(&Command::Fault(fault));
@@ -158,9 +156,6 @@ pub(super) fn end_impairment(cluster: &mut Cluster, impairment: Impairment, both
         Impairment::Wiped(server) => cluster.clients.measure_empty_start(&cluster.cx, server),
         Impairment::DiskFull(server) => {
             cluster.command_if_needed(&Command::Fault(Fault::DiskFull { server, full: false }));
-            if cluster.servers.processes.of(server).is_some_and(|process| process.halted) {
-                cluster.command_if_needed(&Command::Restart { server });
-            }
         }
         Impairment::Paused(server) => cluster.command_if_needed(&Command::Resume { server }),
         Impairment::ClientPaused(client) => cluster.command_if_needed(&Command::ResumeClient { client }),

@@ -2,13 +2,14 @@
 
 use crate::sim::command::fault;
 use crate::sim::typed::step::{AbortReason, ProtocolStep, StepValue};
-use crate::sim::typed::trace::{StreamNotice, TraceEvent, TraceRecord};
+use crate::sim::typed::trace::{SpaceNotice, StreamNotice, TraceEvent, TraceRecord};
 use crate::sim::typed::view::{ClientView, Flight, LogCell, ServerView, TranscriptEntry, Upcoming, WorldView};
 use crate::sim::{trace, view};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use zebu_client::client::command_line;
+use zebu_protocol::id::ServerId;
 
 /// Converts each item.
 pub fn released<T: Into<U>, U>(items: Vec<T>) -> Vec<U> {
@@ -64,7 +65,17 @@ impl From<TraceEvent> for trace::TraceEvent {
             TraceEvent::Stream { server, what } => {
                 Self::Failure { what: format!("the stream of server {server} {}", notice_label(what)) }
             }
+            TraceEvent::Space { server, what } => Self::Failure { what: space_label(server, what) },
         }
+    }
+}
+
+fn space_label(server: ServerId, notice: SpaceNotice) -> String {
+    match notice {
+        SpaceNotice::DiskFilled { left: 0 } => format!("other files fill server {server}'s disk"),
+        SpaceNotice::DiskFilled { left } => format!("other files leave {left} bytes of server {server}'s disk"),
+        SpaceNotice::DiskFreed => format!("server {server}'s disk has room again"),
+        SpaceNotice::OutOfMemory => format!("server {server} is out of memory"),
     }
 }
 

@@ -91,6 +91,18 @@ pub enum TraceEvent {
     Failure { what: String },
     /// The stream of a real server has become more or less complete.
     Stream { server: ServerId, what: StreamNotice },
+    /// Something has happened to the room on a machine.
+    Space { server: ServerId, what: SpaceNotice },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SpaceNotice {
+    /// Other programs have filled the disk, except for this many bytes.
+    DiskFilled { left: u64 },
+    /// Their files are gone.
+    DiskFreed,
+    /// The system ends the process.
+    OutOfMemory,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

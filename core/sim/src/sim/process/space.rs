@@ -1,0 +1,225 @@
+//! The sizes of a machine's disk and memory, and how its server measures them. The real server does the same in
+//! `native/server/src/space/`.
+
+use super::Process;
+use crate::sim::disk::Media;
+use crate::sim::running_snapshot::Destination;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use core::time::Duration;
+use serde::Serialize;
+use zebu_protocol::effect::{Record, Serving};
+use zebu_protocol::server::{Server, Unshared};
+use zebu_protocol::space::{DataSize, Disk, Measurement, Plan, Planner, Room, SnapshotAdvice};
+use zebu_protocol::time::Instant;
+
+/// The longest time between two measurements, and the same during a shortage.
+const INTERVAL: Duration = Duration::from_millis(500);
+const SHORT_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The part of the headroom that writes may take until the next measurement.
+const HEADROOM_PARTS: u64 = 4;
+
+/// A measurement holds for at least this many bytes. A real server's holds for more, but it has more memory too.
+const MIN_ALLOWANCE: u64 = 4 << 10;
+
+/// What a record takes on the disk besides its content.
+const RECORD_OVERHEAD: u64 = 16;
+
+/// The log of deleting a znode without its path.
+const DELETE_OVERHEAD: u64 = 128;
+
+/// A machine's disk and memory, and what is in them besides its server's data. All are bytes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub(crate) struct Sizes {
+    pub disk: u64,
+    /// If they are as large as the disk, they also take whatever the server frees.
+    pub other_files: u64,
+    pub memory: u64,
+    /// What the process needs without a tree.
+    pub other_memory: u64,
+}
+
+impl Sizes {
+    /// No simulation fills these.
+    pub const AMPLE: Sizes = Sizes { disk: 1 << 40, other_files: 0, memory: 1 << 40, other_memory: 0 };
+}
+
+/// What a running server remembers between two measurements.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Monitor {
+    planner: Planner,
+    /// `None` before the first measurement, and when the next one is due.
+    basis: Option<Basis>,
+    /// The bytes of the records since the last one.
+    stored: u64,
+    /// The core has asked for a snapshot that has not begun.
+    is_snapshot_due: bool,
+    /// The running sync waits for room.
+    pub is_sync_waiting: bool,
+}
+
+/// What the last measurement holds for.
+#[derive(Clone, Copy, Debug)]
+struct Basis {
+    serving: Option<Serving>,
+    resident: u64,
+    allowance: u64,
+}
+
+/// What a driver has to do after a measurement.
+pub(crate) struct Findings {
+    pub wakes_server: bool,
+    pub begins_snapshot: bool,
+}
+
+impl Monitor {
+    pub fn measure_soon(&mut self) {
+        self.basis = None;
+    }
+
+    pub fn count(&mut self, record: &Record) {
+        self.stored += bytes_of(record);
+    }
+
+    /// The snapshot begins when a measurement finds room for it.
+    pub fn ask_for_snapshot(&mut self) {
+        self.is_snapshot_due = true;
+        self.measure_soon();
+    }
+}
+
+impl Process {
+    /// What the server was last told about its room.
+    pub fn room(&self) -> Option<&Room> {
+        self.server.as_ref()?.peer().room()
+    }
+
+    /// The bytes of its snapshots and logs.
+    pub fn own_files(&self) -> u64 {
+        let media = &self.disk.media;
+        let snapshots = media.snapshots().map(|(_, body)| body.len() as u64);
+        snapshots.chain(media.files().map(|(_, log)| log_bytes(log.iter().map(|(_, txn)| txn)))).sum()
+    }
+
+    /// The free bytes on its disk.
+    pub fn free_disk(&self) -> u64 {
+        let Some(sizes) = self.sizes else { return u64::MAX };
+        sizes.disk.saturating_sub(sizes.other_files + self.own_files())
+    }
+
+    /// Whether other programs take the whole disk.
+    pub fn is_disk_filled(&self) -> bool {
+        self.sizes.is_some_and(|sizes| sizes.other_files >= sizes.disk)
+    }
+
+    /// Whether the disk has room for the records of the running sync.
+    pub fn has_room_for_sync(&self) -> bool {
+        let (records, count) = self.disk.waiting();
+        self.sizes.is_none() || records.take(count).map(bytes_of).sum::<u64>() <= self.free_disk()
+    }
+
+    /// Whether the system ends the process.
+    pub fn is_out_of_memory(&self) -> bool {
+        let (Some(sizes), Some(server)) = (self.sizes, &self.server) else { return false };
+        resident(sizes, server) > sizes.memory
+    }
+
+    pub fn measurement_interval(&self) -> Duration {
+        if self.room().is_some_and(|room| room.shortage().is_some()) { SHORT_INTERVAL } else { INTERVAL }
+    }
+
+    /// Measures if the last measurement no longer holds, and tells the server its room.
+    pub fn measure_if_due(&mut self, now: Instant) -> Option<Findings> {
+        let (sizes, server) = (self.sizes?, self.server.as_ref()?);
+        let (serving, resident) = (server.service().serving(), resident(sizes, server));
+        if let Some(basis) = self.monitor.basis
+            && basis.serving == serving
+            && self.monitor.stored.max(resident.abs_diff(basis.resident)) < basis.allowance
+        {
+            return None;
+        }
+
+        let measured = Measurement {
+            disks: &[self.measure_disk(server)],
+            compresses_snapshots: false,
+            resident,
+            memory_limit: sizes.memory,
+            data: DataSize::of(&server.store().0.tree),
+            is_serving: serving.is_some(),
+        };
+        // A simulated start takes no memory that it would have to give back.
+        self.monitor.planner.settle();
+        let plan = self.monitor.planner.plan(&measured, now);
+
+        let allowance = MIN_ALLOWANCE.max(plan.disk_headroom.min(plan.memory_headroom) / HEADROOM_PARTS);
+        self.monitor.basis = Some(Basis { serving, resident, allowance });
+        self.monitor.stored = 0;
+        self.act_on(plan)
+    }
+
+    /// Snapshots and logs share one disk, and a purge follows each snapshot.
+    fn measure_disk(&self, server: &Server<Unshared>) -> Disk {
+        let (tree, media) = (&server.store().0.tree, &self.disk.media);
+        let unsynced: u64 = self.disk.waiting().0.map(bytes_of).sum();
+        let deletes = tree.size_of_paths() + tree.len() as u64 * DELETE_OVERHEAD;
+
+        let mut logs = Vec::new();
+        for (_, log) in media.files() {
+            if let Some((first, _)) = log.front() {
+                logs.push((*first, log_bytes(log.iter().map(|(_, txn)| txn)).cast_signed()));
+            }
+        }
+        Disk {
+            free: self.free_disk().cast_signed() - unsynced.cast_signed(),
+            snapshot: tree.snapshot_size().cast_signed(),
+            has_logs: true,
+            deletes: deletes.min(tree.snapshot_size()).cast_signed(),
+            purges: true,
+            retain: Media::SNAPSHOTS,
+            snapshots: media.snapshots().map(|(zxid, body)| (*zxid, body.len() as i64)).collect(),
+            logs,
+            kept_log: None,
+        }
+    }
+
+    fn act_on(&mut self, Plan { mut room, advice, .. }: Plan) -> Option<Findings> {
+        let is_writing = self.snapshots.iter().any(|snapshot| snapshot.to == Destination::Disk);
+        let server = self.server.as_mut()?;
+        let may_begin = !is_writing && server.service().serving().is_some_and(|serving| !serving.is_read_only());
+        let is_new = server.store().0.tree.applied() > self.disk.media.base();
+
+        let begins_snapshot = match advice {
+            SnapshotAdvice::Now => may_begin && (is_new || self.monitor.is_snapshot_due),
+            SnapshotAdvice::WhenDue => may_begin && self.monitor.is_snapshot_due,
+            SnapshotAdvice::Later | SnapshotAdvice::NoRoom => false,
+        };
+        if begins_snapshot {
+            self.monitor.is_snapshot_due = false;
+        }
+        // Two snapshots of one zxid count as one for a purge.
+        room.wants_transaction = advice == SnapshotAdvice::Now && may_begin && !is_new;
+
+        let is_news = server.peer().room().is_none_or(|old| old.shortage() != room.shortage() || old.full != room.full);
+        server.set_room(room);
+        Some(Findings { wakes_server: is_news || room.wants_transaction, begins_snapshot })
+    }
+}
+
+fn resident(sizes: Sizes, server: &Server<Unshared>) -> u64 {
+    sizes.other_memory + DataSize::of(&server.store().0.tree).in_memory()
+}
+
+fn log_bytes<'a>(txns: impl Iterator<Item = &'a Bytes>) -> u64 {
+    txns.map(|txn| txn.len() as u64 + RECORD_OVERHEAD).sum()
+}
+
+fn bytes_of(record: &Record) -> u64 {
+    match record {
+        Record::Txn { txn: content, .. } | Record::Install { body: content, .. } => {
+            content.len() as u64 + RECORD_OVERHEAD
+        }
+        Record::AcceptedEpoch(_) | Record::CurrentEpoch(_) | Record::Membership(_) => RECORD_OVERHEAD,
+        Record::Truncate { .. } | Record::DiskIntact => 0,
+    }
+}

@@ -1,0 +1,265 @@
+//! A seed with shortages: other programs fill disks, one server has less memory, and a client writes without end.
+//!
+//! The usual faults only happen at first. Then the shortages are the only trouble, and the ensemble must use its room.
+
+mod flood;
+mod machines;
+mod service;
+
+use crate::sim::World;
+use crate::sim::command::Command;
+use crate::sim::fault::{RandomFaults, bound};
+use crate::sim::process::space::Sizes;
+use crate::sim::rule::Rule;
+use crate::sim::workload::ClientPool;
+use crate::sim::workload::plain::PlainWorkload;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::time::Duration;
+use flood::Flood;
+use machines::{Fillings, Memory};
+use service::ServiceCheck;
+use zebu_protocol::collections::BTreeSet;
+use zebu_protocol::id::{Epoch, ServerId};
+use zebu_protocol::rng::Rng;
+use zebu_protocol::time::Instant;
+
+/// The time between two looks at the world.
+const POLL: Duration = Duration::from_millis(50);
+
+/// The leaders while nothing changes: the first, one that it hands over to, and one for a server that gets short by
+/// following, or room by a snapshot.
+const MAX_LEADERS: usize = 3;
+
+/// One seed of so many keeps its last shortages for longer than any interval of the rules.
+const LONG_RARITY: u64 = 16;
+const LONG_TIME: Duration = Duration::from_secs(70);
+
+/// What happens, in this order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    /// Shortages come and go, together with the usual faults.
+    Faults,
+    /// The ensemble gets over those faults. The shortages stay.
+    Repair,
+    /// Shortages come and go.
+    Changes,
+    /// Those that are left stay.
+    Lasting,
+    /// All servers have room.
+    Relief,
+    Done,
+}
+
+/// The driver of a seed with shortages.
+#[derive(Clone)]
+pub(super) struct Shortages {
+    rng: Rng,
+    stage: Stage,
+    /// When the stage ends.
+    end: Instant,
+    next: Instant,
+    faults: Option<RandomFaults>,
+    load: ClientPool,
+    flood: Option<Flood>,
+    fillings: Option<Fillings>,
+    memory: Memory,
+    service: ServiceCheck,
+    /// The epochs that have had a leader since the last change.
+    epochs: BTreeSet<Epoch>,
+}
+
+impl Shortages {
+    /// Draws the shortages of a world, and gives its machines their sizes.
+    pub fn begin(world: &mut World) -> Shortages {
+        let seed = world.spec().seed;
+        let mut rng = Rng::new(seed).fork(130);
+        let memory = machines::draw_sizes(world, &mut rng);
+        let has_flood = memory != Memory::Ample || rng.below(2) == 0;
+        let has_fillings = !has_flood || rng.below(2) == 0;
+        let has_faults = rng.below(3) > 0;
+
+        Shortages {
+            stage: Stage::Faults,
+            end: Instant::ZERO + Duration::from_millis(rng.between(1_000, 6_000)),
+            next: Instant::ZERO,
+            faults: has_faults.then(|| RandomFaults::draw(seed).without_failing_disks()),
+            load: PlainWorkload::draw(seed, 0),
+            flood: has_flood.then(|| Flood::draw(rng.fork(1))),
+            fillings: has_fillings.then(|| Fillings::draw(rng.fork(2))),
+            memory,
+            service: ServiceCheck::default(),
+            epochs: BTreeSet::new(),
+            rng,
+        }
+    }
+
+    /// When it acts next; `None` after the last check.
+    pub fn next_at(&self) -> Option<Instant> {
+        (self.stage != Stage::Done).then_some(self.next)
+    }
+
+    pub fn act(&mut self, world: &mut World) {
+        self.next = world.now() + POLL;
+        let checked = match self.stage {
+            Stage::Faults => {
+                self.inject_faults(world);
+                Ok(())
+            }
+            Stage::Changes => {
+                self.cause_shortages(world);
+                self.service.check(world)
+            }
+            Stage::Lasting => self.service.check(world).and_then(|()| self.check_handovers(world)),
+            Stage::Relief => self.await_all_servers(world),
+            Stage::Repair | Stage::Done => Ok(()),
+        };
+
+        if let Err(why) = checked {
+            world.violate(Rule::Progress, format!("{why}: {}. {}", world.summary(), machines::summary(world)));
+        } else if world.now() >= self.end {
+            self.begin_next_stage(world);
+        }
+    }
+
+    fn inject_faults(&mut self, world: &mut World) {
+        if let Some(faults) = &mut self.faults {
+            faults.act(world);
+            self.next = self.next.min(faults.next_at());
+        }
+        self.cause_shortages(world);
+    }
+
+    fn cause_shortages(&mut self, world: &mut World) {
+        if self.load.next_at() <= world.now() {
+            self.load.act(world);
+        }
+        if let Some(flood) = &mut self.flood {
+            flood.act(world);
+        }
+        if let Some(fillings) = &mut self.fillings {
+            fillings.act(world);
+        }
+    }
+
+    fn begin_next_stage(&mut self, world: &mut World) {
+        let limit = bound(world.spec());
+        let (stage, time) = match self.stage {
+            Stage::Faults => (Stage::Repair, self.end_faults(world)),
+            Stage::Repair => (Stage::Changes, Duration::from_millis(self.rng.between(2_000, 8_000))),
+            Stage::Changes if self.rng.below(LONG_RARITY) == 0 => (Stage::Lasting, LONG_TIME),
+            Stage::Changes => (Stage::Lasting, limit + Duration::from_secs(2)),
+            Stage::Lasting => {
+                self.check_memory_kills(world);
+                self.make_room(world);
+                (Stage::Relief, limit)
+            }
+            Stage::Relief | Stage::Done => (Stage::Done, Duration::ZERO),
+        };
+        self.stage = stage;
+        self.end = world.now() + time;
+    }
+
+    /// Returns the time that the ensemble gets for that.
+    fn end_faults(&mut self, world: &mut World) -> Duration {
+        let Some(faults) = self.faults.take() else { return Duration::ZERO };
+        faults.end(world);
+        world.spec().election_bound()
+    }
+
+    fn check_handovers(&mut self, world: &World) -> Result<(), String> {
+        if let Some((_, leader)) = world.processes().leading() {
+            self.epochs.insert(leader.peer().epoch());
+        }
+        if self.epochs.len() > MAX_LEADERS {
+            return Err(format!("{} leaders have followed each other, though nothing has changed", self.epochs.len()));
+        }
+        Ok(())
+    }
+
+    /// A server with less memory than the others may be needed for a quorum, and so be overrun. Equal ones never are.
+    fn check_memory_kills(&self, world: &mut World) {
+        let killed = world.processes().iter().find(|process| process.memory_kills > 0).map(|process| process.id);
+        if let Some(server) = killed
+            && self.memory != Memory::OneSmall(server)
+        {
+            world.violate(
+                Rule::NoHalt,
+                format!("clients have filled the memory of server {server}, which has ended it"),
+            );
+        }
+    }
+
+    /// Nobody touches a server that runs. One that the system has ended is started again, as systemd would do.
+    fn make_room(&mut self, world: &mut World) {
+        for (index, server) in world.server_ids().collect::<Vec<ServerId>>().into_iter().enumerate() {
+            world.cluster.servers.set_sizes(&mut world.cluster.cx, index, Sizes::AMPLE);
+            if world.processes()[index].memory_kills > 0 {
+                world.cluster.command_if_needed(&Command::Restart { server });
+            }
+        }
+        self.service = ServiceCheck::default();
+    }
+
+    fn await_all_servers(&mut self, world: &mut World) -> Result<(), String> {
+        self.service.check(world)?;
+
+        let refuses = |id| world.processes().running_server(id).is_some_and(|server| server.peer().refusal().is_some());
+        if self.service.has_written() && world.is_agreed() && !world.server_ids().any(refuses) {
+            self.stage = Stage::Done;
+        } else if world.now() >= self.end {
+            return Err(format!(
+                "{} ms after all servers got room, not all take writes",
+                bound(world.spec()).as_millis()
+            ));
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::sim::World;
+    use crate::sim::fault::FailureModes;
+    use crate::sim::sweep::{Sweep, draw};
+    use alloc::vec::Vec;
+    use zebu_protocol::collections::BTreeSet;
+    use zebu_protocol::space::Resource;
+    use zebu_protocol::wire::notification::ServerState;
+
+    /// What the servers of a world are going through.
+    fn troubles(world: &World) -> Vec<(&'static str, Resource)> {
+        let mut found = Vec::new();
+        for process in world.processes().iter() {
+            let Some(peer) = process.server.as_ref().map(|server| server.peer()) else { continue };
+            found.extend(peer.refusal().map(|refusal| ("refusal", refusal.resource)));
+            found.extend(peer.stepped_aside().map(|resource| ("aside", resource)));
+            if let Some((_, resource)) = process.room().and_then(|room| room.shortage())
+                && peer.server_state() == ServerState::Following
+                && peer.refusal().is_none()
+            {
+                found.push(("short follower", resource));
+            }
+            if process.monitor.is_sync_waiting {
+                found.push(("waiting write", Resource::Disk));
+            }
+        }
+        found
+    }
+
+    #[test]
+    fn the_first_seeds_live_through_each_kind_of_shortage() {
+        let sweep = Sweep { failures: FailureModes::SHORTAGES, ..Sweep::default() };
+        let mut seen = BTreeSet::new();
+
+        for seed in 1..=40 {
+            let mut world = World::new(draw(crate::sim::WorldSpec { trace: false, ..sweep.spec(seed) }));
+            while world.is_sweeping() && world.step().is_some() {
+                seen.extend(troubles(&world));
+            }
+            assert_eq!(world.checks().first(), None, "seed {seed}");
+        }
+        assert_eq!(seen.len(), 7, "each trouble with disk, and all but one with memory: {seen:?}");
+    }
+}
