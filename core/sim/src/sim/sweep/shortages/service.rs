@@ -137,3 +137,52 @@ fn has_room(process: &Process, largest: u64) -> bool {
     let fits_disk = process.free_disk() > 3 * largest + 2 * MIN_RESERVE.unsigned_abs();
     process.serves() || (fits_memory && fits_disk)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sim::WorldSpec;
+    use crate::sim::cluster::Cluster;
+    use crate::sim::view::Place;
+    use zebu_protocol::id::{ConnId, Zxid};
+    use zebu_protocol::input::Input;
+    use zebu_protocol::wire::peer::{PeerMsg, SHORTAGE};
+
+    /// Server 3 leads, and the disk of server 1 is full.
+    fn with_full_follower() -> World {
+        let mut world = World::new(WorldSpec { servers: 3, trace: false, ..WorldSpec::default() });
+        world.run_until(Instant::ZERO + Duration::from_secs(3));
+        world.cluster.servers.fill_disk(&mut world.cluster.cx, ServerId(1), 0);
+        assert_eq!(watch(&mut world), Ok(()));
+        world
+    }
+
+    fn watch(world: &mut World) -> Result<(), String> {
+        let mut check = ServiceCheck::default();
+        for _ in 0..150 {
+            world.run_until(world.now() + Duration::from_millis(100));
+            check.check(world)?;
+        }
+        Ok(())
+    }
+
+    #[test]
+    fn it_notices_a_leader_that_goes_by_its_worst_voter() {
+        let mut world = with_full_follower();
+
+        // The leader gets the report of server 1 for its other follower too.
+        let Cluster { cx, net, clients, servers, .. } = &mut world.cluster;
+        for conn in net.between(Place::Server(ServerId(2)), Place::Server(ServerId(3))) {
+            let msg = PeerMsg::Unknown { kind: SHORTAGE, zxid: Zxid(0x01_01_01) };
+            servers.drive(cx, net, clients, 2, Input::Packet { conn: ConnId(conn), msg });
+        }
+        assert!(watch(&mut world).unwrap_err().contains("refuses writes, though a quorum with room serves"));
+    }
+
+    #[test]
+    fn it_notices_a_quorum_with_room_that_takes_no_writes() {
+        let mut world = with_full_follower();
+        world.hang_disk(ServerId(2), true);
+        assert!(watch(&mut world).unwrap_err().contains("the data could not grow"));
+    }
+}
