@@ -99,7 +99,7 @@ impl ServiceCheck {
 
     fn check_growth(&mut self, world: &World, with_room: BTreeSet<ServerId>) -> Result<(), String> {
         // A server that gets short is a new failure, which may cost an election.
-        if !with_room.is_superset(&self.with_room) {
+        if !self.with_room.is_subset(&with_room) {
             self.waits_since = None;
         }
         self.with_room = with_room;
