@@ -173,4 +173,7 @@ class Testbed:
             settings[f"group.{member['group']}"] = ":".join(ids)
             settings[f"weight.{member['id']}"] = member.get("weight", 1)
 
+        if not host.program:
+            # Small writes go on in the space that a log has allocated. A full disk must show within seconds.
+            settings["preAllocSize"] = 4
         write_config(host, settings | {"dataDir": host.folder}, [member_line(one, one.role) for one in self.hosts])
