@@ -280,11 +280,11 @@ fn is_like(first: &TraceEvent, event: &TraceEvent) -> bool {
 }
 
 fn is_intervention(record: &TraceRecord) -> bool {
-    use TraceEvent::{Command, Halted, Paused, Resumed, Started, Stopped};
+    use TraceEvent::{Command, Halted, Paused, Resumed, Space, Started, Stopped};
 
     match record.event {
         Started { .. } => record.at > Instant::ZERO,
-        Command { .. } | Stopped { .. } | Halted { .. } | Paused { .. } | Resumed { .. } => true,
+        Command { .. } | Stopped { .. } | Halted { .. } | Paused { .. } | Resumed { .. } | Space { .. } => true,
         _ => false,
     }
 }

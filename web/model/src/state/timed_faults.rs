@@ -27,8 +27,10 @@ pub(super) fn coming(playback: &Playback, texts: &Texts, last_event: Option<&Ent
 
 /// Names the timed faults that begin with this wave. Its event is about only one of their servers or links.
 pub(super) fn beginning_with(playback: &Playback, texts: &Texts, wave: &Wave) -> Option<String> {
-    let is_fault =
-        matches!(*wave.event, TraceEvent::Command { .. } | TraceEvent::Stopped { .. } | TraceEvent::Paused { .. });
+    let is_fault = matches!(
+        *wave.event,
+        TraceEvent::Command { .. } | TraceEvent::Stopped { .. } | TraceEvent::Paused { .. } | TraceEvent::Space { .. }
+    );
     let is_by_hand = playback
         .timeline
         .commands()
