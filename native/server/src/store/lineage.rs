@@ -79,12 +79,17 @@ impl LineageWriter {
 }
 
 async fn write_changes(dir: PathBuf, mut newest: watch::Receiver<Lineage>) {
+    let mut has_failed = false;
     while newest.changed().await.is_ok() {
         let (dir, lineage) = (dir.clone(), newest.borrow_and_update().clone());
         // A panic has already been logged.
-        if let Ok(Err(error)) = tokio::task::spawn_blocking(move || write(&dir, &lineage)).await {
+        let Ok(written) = tokio::task::spawn_blocking(move || write(&dir, &lineage)).await else { continue };
+        if let Err(error) = &written
+            && !has_failed
+        {
             warn!("{error} ({}); trying again after the next transactions", error.advice());
         }
+        has_failed = written.is_err();
     }
 }
 

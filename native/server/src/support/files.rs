@@ -30,7 +30,7 @@ impl FileError {
     /// What the operator should do.
     pub fn advice(&self) -> &'static str {
         if self.is_full() {
-            "free some space, then start this server again"
+            "free some space"
         } else if self.is_denied() {
             "give the directory and its files to the server's user, for example with chown -R"
         } else if self.error.kind() == io::ErrorKind::NotFound {
