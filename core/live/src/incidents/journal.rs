@@ -1,6 +1,6 @@
 //! What one server remembers. Each kind of event has its own limit, so that none pushes out another.
 
-use super::{Load, Shortage, Witness};
+use super::{Load, Witness};
 use crate::checkup::Resource;
 use crate::standing::Lack;
 use serde::{Deserialize, Serialize};
@@ -57,6 +57,26 @@ pub struct Stall {
 impl Stall {
     /// A shorter one is no incident.
     pub const LEAST_MS: i64 = 1000;
+}
+
+/// A time in which a server was short of disk or memory, as one server has seen it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Shortage {
+    pub kind: ShortageKind,
+    #[serde(flatten)]
+    pub lack: Lack,
+    pub from_ms: i64,
+    /// `None` if it has lasted until the end of the journal.
+    pub to_ms: Option<i64>,
+}
+
+/// The parts of a [`Standing`](crate::standing::Standing).
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ShortageKind {
+    Short,
+    Aside,
+    Refusal,
 }
 
 /// One event.

@@ -11,9 +11,8 @@ mod shortages;
 mod tests;
 
 pub use cause::Cause;
-pub use journal::{Entry, Event, Journal, Journals, Stall};
+pub use journal::{Entry, Event, Journal, Journals, Shortage, ShortageKind, Stall};
 pub use load::Load;
-pub use shortages::{Shortage, ShortageKind};
 
 use crate::client::Client;
 use crate::standing::Lack;

@@ -1,28 +1,8 @@
 //! The times in which a server was short of disk or memory, and what followed from that.
 
+use super::journal::{Shortage, ShortageKind};
 use super::{Entry, Event, Incident, Journal, Kind, PAUSE_MS, TOGETHER_MS, Writes};
 use crate::standing::{Lack, Standing};
-use serde::{Deserialize, Serialize};
-
-/// One of these times, as one server has seen it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Shortage {
-    pub kind: ShortageKind,
-    #[serde(flatten)]
-    pub lack: Lack,
-    pub from_ms: i64,
-    /// `None` if it has lasted until the end of the journal.
-    pub to_ms: Option<i64>,
-}
-
-/// The parts of a [`Standing`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum ShortageKind {
-    Short,
-    Aside,
-    Refusal,
-}
 
 impl Journal {
     /// Takes note of the server's standing from now on.

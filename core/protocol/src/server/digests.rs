@@ -5,7 +5,6 @@
 //! on Java's charset, and clients can make it wrong with some ordinary writes. Such a mismatch is only counted, and the
 //! server takes the leader's data once: see `zab/leader_copy.rs`.
 
-use super::service::Service;
 use crate::effect::{Effects, HaltReason};
 use crate::id::{Epoch, Zxid};
 use crate::protocol_event::ProtocolEvent;
@@ -27,21 +26,14 @@ impl Digests {
         let unproven_upto = if is_apache { epoch } else { Epoch(epoch.0.saturating_sub(1)) };
         Digests { unproven_upto, differ_since: None }
     }
-}
 
-impl Service {
     /// The tree has another digest than the transaction `zxid` that was just applied. An error stops the server.
-    pub(super) fn on_digest_mismatch(&mut self, zxid: Zxid, now: Instant, fx: &mut Effects) -> Result<(), HaltReason> {
-        // A snapshot of Apache's server may already contain parts of the next transactions.
-        let may_be_ahead = self.fuzzy_upto.is_none_or(|upto| zxid <= upto);
-        if may_be_ahead || self.config.ignore_digests {
-            return Ok(());
-        }
-        if zxid.epoch() > self.digests.unproven_upto {
+    pub(super) fn on_mismatch(&mut self, zxid: Zxid, now: Instant, fx: &mut Effects) -> Result<(), HaltReason> {
+        if zxid.epoch() > self.unproven_upto {
             return Err(HaltReason::Diverged(zxid));
         }
 
-        self.digests.differ_since.get_or_insert(now);
+        self.differ_since.get_or_insert(now);
         fx.report(|| ProtocolEvent::DigestMismatchExplained { zxid });
         Ok(())
     }

@@ -251,7 +251,7 @@ impl<R: ReadStore> Server<R> {
                 break;
             }
         }
-        self.service.renew_reserve(&self.peer);
+        self.service.refusals.renew_reserve(&self.peer);
         self.service.update_read_only(&mut self.peer, &mut self.store, now, fx);
         self.service.answer_syncs(&self.store, &self.peer, fx);
         self.service.maybe_compact(&self.peer, fx);
@@ -322,7 +322,7 @@ impl<R: ReadStore> Server<R> {
 
     /// Takes the count of writes that were refused for a lack of room since the last call. This is for metrics and logs.
     pub fn take_refused_writes(&mut self) -> RefusedWrites {
-        self.service.take_refused_writes()
+        self.service.refusals.take_counts()
     }
 
     /// While leading: takes the latest znode and counter for which a write was refused because no value is left.

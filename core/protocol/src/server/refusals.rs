@@ -4,7 +4,7 @@
 //! also checks what is forwarded to it, which matters for the clients of Apache's servers.
 
 use super::read_store::ReadStore;
-use super::service::Service;
+use crate::protocol_event::PhaseName;
 use crate::space::Room;
 use crate::space::admission::{self, Reserve, Rule, Source, Verdict};
 use crate::wire::op::OpCode;
@@ -33,7 +33,7 @@ pub struct RefusedWrites {
     pub too_large_bytes: Option<usize>,
 }
 
-impl Service {
+impl Refusals {
     /// Decides about a write.
     pub(super) fn admit(
         &mut self,
@@ -43,7 +43,7 @@ impl Service {
         body: &Bytes,
         source: Source,
     ) -> Verdict {
-        let Refusals { reserve, counts } = &mut self.refusals;
+        let Refusals { reserve, counts } = self;
         if peer.room().is_some_and(|room| admission::is_too_large(body.len(), room)) {
             counts.count += 1;
             counts.too_large_bytes = Some(body.len());
@@ -61,15 +61,15 @@ impl Service {
         verdict
     }
 
-    /// The next refusal gets a full reserve.
+    /// Lets the next refusal have a full reserve, if the last one has ended.
     pub(super) fn renew_reserve(&mut self, peer: &Peer) {
-        // An election brings no room, so only a server that serves can tell that the refusal has ended.
-        if self.refusals.reserve.is_some() && self.serving.is_some() && peer.refusal().is_none() {
-            self.refusals.reserve = None;
+        // An election brings no room, so only a server in sync with its leader can tell.
+        if self.reserve.is_some() && peer.phase() == PhaseName::Broadcast && peer.refusal().is_none() {
+            self.reserve = None;
         }
     }
 
-    pub(super) fn take_refused_writes(&mut self) -> RefusedWrites {
-        core::mem::take(&mut self.refusals.counts)
+    pub(super) fn take_counts(&mut self) -> RefusedWrites {
+        core::mem::take(&mut self.counts)
     }
 }

@@ -78,7 +78,7 @@ impl Service {
                     return;
                 }
 
-                match self.admit(peer, store, op, &body, Source::OwnClient) {
+                match self.refusals.admit(peer, store, op, &body, Source::OwnClient) {
                     Verdict::Admit => {}
                     Verdict::DoesNotFit => {
                         self.wait(store, session, Waiting::with_reply(conn, xid, Err(ZkError::BadArguments)), fx);
@@ -282,7 +282,7 @@ impl Service {
         let local = self.may_be_local(session, from);
         let op = OpCode::from_code(request.op);
         let verdict = match (op, from) {
-            (Some(op), Owner::Conn(_)) => self.admit(peer, store, op, &request.body, Source::Learner),
+            (Some(op), Owner::Conn(_)) => self.refusals.admit(peer, store, op, &request.body, Source::Learner),
             // The writes of this server's clients were admitted when they came.
             (None, _) | (_, Owner::Local) => Verdict::Admit,
         };

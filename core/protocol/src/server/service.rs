@@ -284,6 +284,12 @@ impl Service {
         self.fuzzy_upto.is_some()
     }
 
+    pub(super) fn checks_digest_of(&self, zxid: Zxid) -> bool {
+        // A snapshot of Apache's server may already contain parts of the next transactions.
+        let may_be_ahead = self.fuzzy_upto.is_none_or(|upto| zxid <= upto);
+        !may_be_ahead && !self.config.ignore_digests
+    }
+
     pub(super) fn fail(&mut self, why: HaltReason) {
         self.fault.get_or_insert(why);
     }

@@ -66,7 +66,9 @@ impl<R: ReadStore> StateMachine for ServiceStateMachine<'_, R> {
         };
         let (applied, fired) = self.store.apply_txn(&txn);
         if applied.diverged {
-            if let Err(why) = self.service.on_digest_mismatch(zxid, self.now.mono, fx) {
+            if self.service.checks_digest_of(zxid)
+                && let Err(why) = self.service.digests.on_mismatch(zxid, self.now.mono, fx)
+            {
                 return self.service.fail(why);
             }
         } else if txn.digest.is_some() {

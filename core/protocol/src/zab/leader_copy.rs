@@ -16,18 +16,6 @@ use crate::zab::learner::Learner;
 use crate::zab::{Peer, PeerEvent, PeerState, Role, StateMachine, StepContext};
 use core::time::Duration;
 
-/// How far the copy has come.
-#[derive(Clone, Debug, Default)]
-#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
-pub(super) struct LeaderCopy {
-    /// When the other voters were last asked whom they follow.
-    asked_at: Option<Instant>,
-    /// Whether this server has asked for the state. It doesn't matter whether that has succeeded.
-    is_requested: bool,
-    /// The zxid of the state that it has got.
-    pub(super) installed: Option<Zxid>,
-}
-
 impl PeerState {
     /// The time for a turn of each Zebu voter that `is_counted` accepts.
     fn time_for_turns(&self, is_counted: impl Fn(ServerId) -> bool) -> Duration {

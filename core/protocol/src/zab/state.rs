@@ -13,7 +13,6 @@ use crate::wire::notification::Vote;
 use crate::wire::peer::{Forwarded, PeerMsg};
 use crate::zab::disk_lag::DiskLag;
 use crate::zab::history::{Entry, History};
-use crate::zab::leader_copy::LeaderCopy;
 use crate::zab::peer_info::PeerInfo;
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -176,6 +175,18 @@ pub struct PeerState {
     /// The zxid of the last TRUNC or SNAP, and how far the leader is known to have the history that it has changed.
     #[cfg_attr(feature = "checkpoint", serde(skip))]
     pub(super) shared_before: Option<(Zxid, Zxid)>,
+}
+
+/// How far the copy of an Apache leader's state has come. See `leader_copy.rs`.
+#[derive(Clone, Debug, Default)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
+pub(super) struct LeaderCopy {
+    /// When the other voters were last asked whom they follow.
+    pub(super) asked_at: Option<Instant>,
+    /// Whether this server has asked for the state. It doesn't matter whether that has succeeded.
+    pub(super) is_requested: bool,
+    /// The zxid of the state that it has got.
+    pub(super) installed: Option<Zxid>,
 }
 
 /// What a step needs besides the role itself.

@@ -31,7 +31,7 @@ use crate::store::rescue;
 use crate::store::settings::Settings;
 use crate::store::snapshots::LastSnapshot;
 use crate::store::thread::Storage;
-use crate::store::unused_dir::undo_time_alone;
+use crate::store::unused_dir::{self, undo_time_alone};
 use crate::stream::Readers;
 use crate::support::entropy;
 use crate::support::files::FileError;
@@ -354,7 +354,7 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Recovered), Serve
         Dirs::require(&cfg.data_dir, &cfg.data_log_dir)?;
     }
     let joins_others = !cfg.standalone && cfg.ensemble.voters().any(|voter| voter != cfg.id);
-    let dirs = Dirs::adopt(&cfg.data_dir, &cfg.data_log_dir, cfg.id, joins_others)?;
+    let dirs = unused_dir::open(&cfg.data_dir, &cfg.data_log_dir, cfg.id, joins_others)?;
     // Files are also removed on purpose, as by a test. So a backup from memory never stops a start.
     for warning in rescue_places(cfg).warnings() {
         warn!("{warning}");

@@ -1,7 +1,7 @@
 //! The data directories: created, locked against a second server, and marked with the id of the server that owns them.
 
+use super::damage_marker;
 use super::dir_marker::{self, MarkerError, Markers, MismatchedDirs};
-use super::{damage_marker, unused_dir};
 use crate::platform::dir_lock::DirLock;
 use crate::platform::file::create_dirs;
 use crate::support::files::{self, FileError};
@@ -59,10 +59,15 @@ impl Dirs {
         Dirs::lock(data_dir, data_log_dir, id)?.check_markers()
     }
 
-    /// The same for a server that starts. It takes over folders that were only tried, or only used alone.
-    pub(crate) fn adopt(data_dir: &Path, log_dir: &Path, id: ServerId, joins_others: bool) -> Result<Dirs, DirError> {
-        let dirs = Dirs::lock(data_dir, log_dir, id)?;
-        unused_dir::adopt(&dirs.snapshots, &dirs.logs, id, joins_others)?;
+    /// The same, but `prepare` may change the locked folders before their markers are checked.
+    pub(super) fn open_after(
+        data_dir: &Path,
+        data_log_dir: &Path,
+        id: ServerId,
+        prepare: impl FnOnce(&Dirs) -> Result<(), FileError>,
+    ) -> Result<Dirs, DirError> {
+        let dirs = Dirs::lock(data_dir, data_log_dir, id)?;
+        prepare(&dirs)?;
         dirs.check_markers()
     }
 

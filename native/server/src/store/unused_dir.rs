@@ -1,6 +1,7 @@
 //! A server is often started and tried before it is configured. Its directory then has an id, epochs and sessions that
 //! would keep it out of an ensemble. The same goes for a member that was started alone by mistake.
 
+use super::dir::{DirError, Dirs};
 use super::recovery::{RecoveryError, Repair, open_newest};
 use super::{damage_marker, dir_marker, ended_sessions, epochs, install, lineage, log_index};
 use crate::support::files::{self, FileError, ReadAhead};
@@ -21,8 +22,13 @@ struct End {
     open_sessions: BTreeSet<SessionId>,
 }
 
+/// Opens the folders of a server that starts. It takes over those that were only tried, or only used alone.
+pub(crate) fn open(data_dir: &Path, log_dir: &Path, id: ServerId, joins_others: bool) -> Result<Dirs, DirError> {
+    Dirs::open_after(data_dir, log_dir, id, |dirs| adopt(&dirs.snapshots, &dirs.logs, id, joins_others))
+}
+
 /// Prepares the folders for server `id`, if they were used with another id, or without the servers that it joins now.
-pub(super) fn adopt(snapshots: &Path, logs: &Path, id: ServerId, joins_others: bool) -> Result<(), FileError> {
+fn adopt(snapshots: &Path, logs: &Path, id: ServerId, joins_others: bool) -> Result<(), FileError> {
     if !is_whole(snapshots, logs)? {
         return Ok(());
     }

@@ -33,7 +33,8 @@ fn used(stored: &str, has_znode: bool) -> Disk {
 }
 
 fn start(disk: &Disk, id: i64, joins_others: bool) -> Outcome {
-    let Ok(dirs) = Dirs::adopt(disk.folder.path(), disk.folder.path(), ServerId(id), joins_others) else {
+    let Ok(dirs) = crate::store::unused_dir::open(disk.folder.path(), disk.folder.path(), ServerId(id), joins_others)
+    else {
         return Outcome::Refused;
     };
     let recovered = recover(&dirs, &Metrics::new(), ServerMode::Ensemble, true).expect("intact");
@@ -94,7 +95,7 @@ fn a_damaged_marker_stops_only_a_member() {
 fn a_damaged_log_is_never_cleared() {
     let disk = used(ALONE, false);
     fs::write(disk.log(z(1)), [0x55; 100]).expect("written");
-    drop(Dirs::adopt(disk.folder.path(), disk.folder.path(), ServerId(2), true).expect("opened"));
+    drop(crate::store::unused_dir::open(disk.folder.path(), disk.folder.path(), ServerId(2), true).expect("opened"));
     assert!(disk.log(z(1)).exists());
 }
 
