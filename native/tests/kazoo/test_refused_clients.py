@@ -11,6 +11,7 @@ import raw
 from certificates import Authority
 from command_line import zebu
 from ensemble import Ensemble, EnsembleTest, free_ports, wait_for
+from kazoo.exceptions import ConnectionLoss
 from raw import RawClient, connect_request, frame, is_closed, open_port, string
 from scarcity import Filler
 from secured import equip
@@ -240,6 +241,17 @@ class Reasons(RefusalTest):
         self.assertLess(server.resident_kib(), limit_kib)
         wait_for("its watches are removed", lambda: monitor(server)["watch_count"] == 0)
         self.assertIsNone(modest.exists("/lock", watch=id))
+        self.assert_logged(server)
+
+    def test_no_reserve(self):
+        server = self.start(memoryLimitInKb=160 << 10, forceSync="no")
+        client = self.ensemble.client()
+        Filler(client, 100_000, 1).fill()
+
+        with self.assertRaises(ConnectionLoss):
+            for _ in range(100_000):
+                client.create("/leak", bytes(1000), ephemeral=True, sequence=True)
+        self.ensemble.client().create("/lock", ephemeral=True)
         self.assert_logged(server)
 
     def test_too_many_large_requests(self):

@@ -6,10 +6,8 @@
 use super::read_store::ReadStore;
 use crate::protocol_event::PhaseName;
 use crate::space::Room;
-use crate::space::admission::{self, Reserve, Rule, Source, Verdict};
-use crate::wire::op::OpCode;
+use crate::space::admission::{self, Reserve, Rule, Verdict, Write};
 use crate::zab::Peer;
-use bytes::Bytes;
 
 /// The refusals of one server.
 #[derive(Clone, Debug, Default)]
@@ -35,18 +33,11 @@ pub struct RefusedWrites {
 
 impl Refusals {
     /// Decides about a write.
-    pub(super) fn admit(
-        &mut self,
-        peer: &Peer,
-        store: &impl ReadStore,
-        op: OpCode,
-        body: &Bytes,
-        source: Source,
-    ) -> Verdict {
+    pub(super) fn admit(&mut self, peer: &Peer, store: &impl ReadStore, write: &Write<'_>) -> Verdict {
         let Refusals { reserve, counts } = self;
-        if peer.room().is_some_and(|room| admission::is_too_large(body.len(), room)) {
+        if peer.room().is_some_and(|room| admission::is_too_large(write.body.len(), room)) {
             counts.count += 1;
-            counts.too_large_bytes = Some(body.len());
+            counts.too_large_bytes = Some(write.body.len());
             return Verdict::DoesNotFit;
         }
         let Some(refusal) = peer.refusal() else { return Verdict::Admit };
@@ -54,7 +45,7 @@ impl Refusals {
         let room: Room = peer.room().copied().unwrap_or_default();
         let verdict = store.read(|state| {
             let rule = Rule { restriction: refusal.restriction, tree: &state.tree, room: &room };
-            reserve.get_or_insert_with(|| Reserve::new(&state.tree)).admit(&rule, op, body, source)
+            reserve.get_or_insert_with(|| Reserve::new(&state.tree)).admit(&rule, write)
         });
         counts.count += u64::from(verdict != Verdict::Admit);
         counts.disconnected += u64::from(verdict == Verdict::TryLater);

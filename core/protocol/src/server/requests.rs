@@ -13,7 +13,7 @@ use crate::input::Submission;
 use crate::processor::{ContainerScan, Owner, Prep, PrepRequest, SessionTracker, eager_acl, negotiate, password};
 use crate::protocol_event::ProtocolEvent;
 use crate::server::state_machine::ServiceStateMachine;
-use crate::space::admission::{Source, Verdict};
+use crate::space::admission::{Source, Verdict, Write};
 use crate::time::Now;
 use crate::wire::client::{ConnectRequest, ConnectResponse, Request};
 use crate::wire::notification::ServerState;
@@ -78,7 +78,7 @@ impl Service {
                     return;
                 }
 
-                match self.refusals.admit(peer, store, op, &body, Source::OwnClient) {
+                match self.refusals.admit(peer, store, &Write { session, op, body: &body, source: Source::OwnClient }) {
                     Verdict::Admit => {}
                     Verdict::DoesNotFit => {
                         self.wait(store, session, Waiting::with_reply(conn, xid, Err(ZkError::BadArguments)), fx);
@@ -282,7 +282,9 @@ impl Service {
         let local = self.may_be_local(session, from);
         let op = OpCode::from_code(request.op);
         let verdict = match (op, from) {
-            (Some(op), Owner::Conn(_)) => self.refusals.admit(peer, store, op, &request.body, Source::Learner),
+            (Some(op), Owner::Conn(_)) => {
+                self.refusals.admit(peer, store, &Write { session, op, body: &request.body, source: Source::Learner })
+            }
             // The writes of this server's clients were admitted when they came.
             (None, _) | (_, Owner::Local) => Verdict::Admit,
         };

@@ -4,6 +4,7 @@
 //! a reserve. It has three parts, so that a client that writes without end uses up only its own kind.
 
 use super::{Restriction, Room};
+use crate::id::SessionId;
 use crate::tree::Tree;
 use crate::wire::client::Request;
 use crate::wire::op::{CreateMode, OpCode};
@@ -26,6 +27,9 @@ const MIN_PART_BYTES: u64 = 256 << 10;
 /// The part for ephemeral znodes and containers counts each with this size, and takes at least so many.
 const EPHEMERAL_BYTES: u64 = 1 << 10;
 const MIN_EPHEMERALS: usize = 1000;
+
+/// A session with this many ephemeral znodes may be leaking them. Its further ones don't count against other sessions.
+const MANY_EPHEMERALS: usize = 100;
 
 /// Smaller writes always fit into the memory. The default of `jute.maxbuffer` allows no others.
 const HUGE_BYTES: usize = 2 << 20;
@@ -51,6 +55,14 @@ pub(crate) enum Source {
     Learner,
 }
 
+/// A client's write.
+pub(crate) struct Write<'a> {
+    pub(crate) session: SessionId,
+    pub(crate) op: OpCode,
+    pub(crate) body: &'a Bytes,
+    pub(crate) source: Source,
+}
+
 /// Whether the copies of a write with this many bytes exceed the free memory.
 pub(crate) fn is_too_large(bytes: usize, room: &Room) -> bool {
     bytes >= HUGE_BYTES && bytes as u64 * COPIES > room.free_memory
@@ -65,10 +77,19 @@ pub(crate) struct Reserve {
     /// Bytes for empty znodes and ACLs.
     parents: u64,
     /// The ephemeral znodes and containers when the refusal began, and how many more there may be.
-    ephemerals_before: usize,
+    ephemerals_before: EphemeralCount,
     more_ephemerals: usize,
     /// Bytes of log for all but deletes, once updates are refused too. The rest is for the deletes that end the shortage.
     log: Option<u64>,
+}
+
+/// The number of ephemeral znodes and containers.
+#[derive(Clone, Copy, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
+struct EphemeralCount {
+    all: usize,
+    /// With at most [`MANY_EPHEMERALS`] for each session.
+    capped: usize,
 }
 
 /// What a write takes from the reserve.
@@ -89,16 +110,16 @@ impl Reserve {
         Reserve {
             data: part,
             parents: part,
-            ephemerals_before: count_ephemerals(tree),
+            ephemerals_before: EphemeralCount::of(tree),
             more_ephemerals: MIN_EPHEMERALS.max(usize::try_from(part / EPHEMERAL_BYTES).unwrap_or(usize::MAX)),
             log: None,
         }
     }
 
     /// Decides about a write, and takes from the reserve what it needs.
-    pub(crate) fn admit(&mut self, rule: &Rule<'_>, op: OpCode, body: &Bytes, source: Source) -> Verdict {
+    pub(crate) fn admit(&mut self, rule: &Rule<'_>, write: &Write<'_>) -> Verdict {
         // The leader has an error for a request that can't be decoded.
-        let Ok(request) = Request::decode(op, body.clone()) else { return Verdict::Admit };
+        let Ok(request) = Request::decode(write.op, write.body.clone()) else { return Verdict::Admit };
         if matches!(request, Request::CloseSession | Request::Reconfig { .. }) {
             return Verdict::Admit;
         }
@@ -115,10 +136,10 @@ impl Reserve {
         if is_closed && claim.parents + claim.ephemerals > 0 {
             return Verdict::TryLater;
         }
-        if claim.ephemerals > 0 && count_ephemerals(rule.tree) + claim.ephemerals > self.max_ephemerals(source) {
+        if claim.ephemerals > 0 && !self.has_ephemerals(rule.tree, write, claim.ephemerals) {
             return Verdict::TryLater;
         }
-        if !claim.frees && !self.take_log(rule, body.len()) {
+        if !claim.frees && !self.take_log(rule, write.body.len()) {
             return if claim.data > 0 { Verdict::DoesNotFit } else { Verdict::TryLater };
         }
 
@@ -127,11 +148,20 @@ impl Reserve {
         Verdict::Admit
     }
 
-    fn max_ephemerals(&self, source: Source) -> usize {
-        match source {
-            Source::OwnClient => self.ephemerals_before + self.more_ephemerals,
+    /// Whether so many more ephemeral znodes fit.
+    fn has_ephemerals(&self, tree: &Tree, write: &Write<'_>, count: usize) -> bool {
+        let allowed = match write.source {
+            Source::OwnClient => self.more_ephemerals,
             // The leader has to log what it refuses for a learner. So a learner should reach its own limit first.
-            Source::Learner => self.ephemerals_before + 2 * self.more_ephemerals,
+            Source::Learner => 2 * self.more_ephemerals,
+        };
+
+        let now = EphemeralCount::of(tree);
+        let owned = tree.ephemerals().get(&write.session).map_or(0, |paths| paths.len());
+        if owned + count > MANY_EPHEMERALS {
+            now.all + count <= self.ephemerals_before.all + allowed
+        } else {
+            now.capped + count <= self.ephemerals_before.capped + allowed
         }
     }
 
@@ -149,9 +179,16 @@ impl Reserve {
     }
 }
 
-fn count_ephemerals(tree: &Tree) -> usize {
-    let of_sessions: usize = tree.ephemerals().values().map(|paths| paths.len()).sum();
-    of_sessions + tree.count_containers_ttl()
+impl EphemeralCount {
+    fn of(tree: &Tree) -> EphemeralCount {
+        let containers = tree.count_containers_ttl();
+        let mut count = EphemeralCount { all: containers, capped: containers };
+        for paths in tree.ephemerals().values() {
+            count.all += paths.len();
+            count.capped += paths.len().min(MANY_EPHEMERALS);
+        }
+        count
+    }
 }
 
 /// What a write is judged by.

@@ -31,6 +31,7 @@ pub enum Reason {
     SlowReader,
     TooMuchMemory,
     TooManyWatches,
+    NoReserve,
     TooManyLargeRequests,
     RequestTooLarge,
     InvalidRequest,
@@ -52,7 +53,8 @@ enum Level {
 impl Reason {
     /// The reason behind the core's `CloseReason::BadRequest`. That public type can't get more variants.
     pub fn of_bad_request(text: &str) -> Reason {
-        const BEGINNINGS: [(&str, Reason); 6] = [
+        const BEGINNINGS: [(&str, Reason); 7] = [
+            ("the ensemble is short of ", Reason::NoReserve),
             ("operation ", Reason::UnsupportedOperation),
             ("authentication by ", Reason::LoginRequired),
             ("authentication with ", Reason::LoginFailed),
@@ -110,6 +112,7 @@ impl Reason {
             Reason::SlowReader => (Warn, "Look for pauses of the client, or let it ask for less at once"),
             Reason::TooMuchMemory => (Warn, "Let it ask for less at once, or raise clientMemoryLimitInKb"),
             Reason::TooManyWatches => (Warn, "Give the server more memory, or let the client set fewer watches"),
+            Reason::NoReserve => (Warn, "It will try again. Make room, and check whether it leaks ephemeral znodes"),
             Reason::TooManyLargeRequests => (Warn, "Send fewer large requests at once, or raise largeRequestMaxBytes"),
             Reason::RequestTooLarge => (
                 Warn,

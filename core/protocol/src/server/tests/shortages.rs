@@ -244,6 +244,9 @@ fn a_lock_without_a_reserve_loses_its_connection_and_keeps_its_session() {
     assert_eq!(errors.position(|error| error == Some(ZkError::ConnectionLoss)), Some(1000));
     assert!(net.server(3).store().0.tree.sessions().contains_key(&client.session));
 
+    let mut other = net.client(1);
+    assert_eq!(net.error_of(&mut other, &create("/lock", 3)), None, "one session can't take all of the reserve");
+
     let (mut net, mut client) = refusing(Restriction::AllButDeletes);
     assert_eq!(net.error_of(&mut client, &create("/lock", 3)), Some(ZkError::ConnectionLoss));
 }
