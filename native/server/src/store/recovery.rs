@@ -29,7 +29,7 @@ use zebu_protocol::zab::disk_integrity::DiskIntegrity;
 /// What to do when a server's data can't be trusted any more.
 const ADVICE: &str = "Don't delete any files, and put back those that were moved. A member of an ensemble copies all \
      data from the leader at its next start. On a standalone server, restore a backup; `zebu backup FILE --from DIR` \
-     says how much of this directory can be saved";
+     says how much of this directory can be saved. If the data was deleted on purpose, delete all of version-2";
 
 /// Why a server can't start from its disk.
 #[derive(Debug, thiserror::Error)]
