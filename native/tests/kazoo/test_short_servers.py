@@ -35,6 +35,10 @@ class ShortServers(EnsembleTest):
     def test_a_server_with_a_small_disk_steps_aside_until_the_data_fits(self):
         self.outgrow_and_shrink(self.begin([32, None, None], **AUTOPURGE)[1], rounds=60)
 
+    def test_a_server_with_a_small_disk_does_not_fill_it_with_what_it_has_missed(self):
+        # The leader has all that in its memory.
+        self.outgrow_and_shrink(self.begin([32, None, None], **AUTOPURGE)[1], rounds=36)
+
     def test_a_server_with_less_memory_steps_aside_until_the_data_fits(self):
         limits = {"memoryLimitInKb": lambda server: (128 if server.id == 1 else 4096) << 10}
         small = self.begin([None, None, None], forceSync="no", **limits)[1]

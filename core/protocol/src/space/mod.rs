@@ -100,6 +100,12 @@ impl Room {
         Some((self.disk.max(self.memory)?, resource))
     }
 
+    /// Whether this data is much smaller than its own, and there is room to receive it.
+    pub(crate) fn gains_by_copy_of(&self, data: DataSize) -> bool {
+        let can_receive = self.full != Some(Resource::Disk) || data.bytes <= self.growth_on_disk;
+        can_receive && data.in_memory() < self.data.in_memory() / 4 * 3
+    }
+
     /// What this server lacks to hold this much data in place of its own.
     pub(crate) fn lacks_for(&self, data: DataSize) -> Option<Resource> {
         if data.in_memory().saturating_sub(self.data.in_memory()) > self.growth_in_memory {

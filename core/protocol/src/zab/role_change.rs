@@ -174,7 +174,11 @@ impl Peer {
                     self.waiting.insert(conn, None);
                 }
             }
-            self.role = Role::Learning(Learner::new(&self.state, leader, self.final_vote.epoch, cx));
+            let mut learner = Learner::new(&self.state, leader, self.final_vote.epoch, cx);
+            if self.needs_room_of_old_files(leader) {
+                learner.prefer_snapshot();
+            }
+            self.role = Role::Learning(learner);
             self.report_phase(cx.fx);
         }
     }

@@ -271,7 +271,7 @@ impl Peer {
     fn would_leave_again(&self, room: &Room, data: DataSize, others: &BTreeSet<ServerId>) -> Option<Resource> {
         // Suppose that this server is full of data which clients have deleted since it left. It only gets room by
         // following again.
-        if data.in_memory() < room.data.in_memory() / 4 * 3 {
+        if room.gains_by_copy_of(data) {
             return None;
         }
 
@@ -280,6 +280,17 @@ impl Peer {
         let is_short = |server: ServerId| self.contact_of(server).is_some_and(|contact| contact.is_short);
         let with_room = others.iter().copied().filter(|server| !is_short(*server)).collect();
         if self.state.members.has_quorum(&with_room) { room.full } else { None }
+    }
+
+    /// Whether this server should take a snapshot from `leader`, which replaces its files.
+    ///
+    /// Suppose that clients have deleted the data that filled its disk. The log of that data would take the rest.
+    pub(super) fn needs_room_of_old_files(&self, leader: ServerId) -> bool {
+        let Some(room) = self.room() else { return false };
+        let Some(data) = self.contact_of(leader).and_then(|contact| contact.data) else { return false };
+
+        let has_missed_much = self.stepped_aside().is_some() || room.gains_by_copy_of(data);
+        room.disk.is_some() && has_missed_much && data.bytes <= room.growth_on_disk
     }
 
     fn contact_of(&self, server: ServerId) -> Option<Contact> {

@@ -54,6 +54,9 @@ pub struct Learner {
     /// The whole state is only wanted because the digests differ: see `zab/leader_copy.rs`.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     is_copying: bool,
+    /// The disk has room for the leader's state, but perhaps not for the transactions that it has missed.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    prefers_snapshot: bool,
     /// The epoch in which the leader says it is established. Set if this server has lost data and must not help to
     /// establish a leader: see `zab/data_loss.rs`.
     required_epoch: Option<Epoch>,
@@ -133,6 +136,7 @@ impl Learner {
             deadline: now + state.config.init_time(),
             needs_snapshot: false,
             is_copying: false,
+            prefers_snapshot: false,
             required_epoch: state.integrity.is_lost().then_some(vote_epoch),
             announced_config: None,
             joined_under: state.members.committed.version(),
@@ -181,6 +185,11 @@ impl Learner {
     /// Whether it waits between two attempts to connect.
     pub(super) fn is_pausing(&self) -> bool {
         matches!(self.step, LearnerPhase::Pausing { .. })
+    }
+
+    /// Asks for the leader's state instead of missed transactions.
+    pub(super) fn prefer_snapshot(&mut self) {
+        self.prefers_snapshot = true;
     }
 
     /// A reconfiguration has named this leader.

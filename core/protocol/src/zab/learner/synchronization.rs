@@ -30,6 +30,10 @@ impl Learner {
         if state.recovering && !self.needs_snapshot {
             return self.request_snapshot(conn, cx);
         }
+        // The state then contains everything that this server has acknowledged.
+        if target > state.history.last() && core::mem::take(&mut self.prefers_snapshot) && !self.needs_snapshot {
+            return self.request_snapshot(conn, cx);
+        }
         if core::mem::take(&mut self.needs_snapshot) {
             // The leader believes that this log is empty, and still has nothing to send. So the ensemble's
             // state is empty.
