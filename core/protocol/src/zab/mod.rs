@@ -44,7 +44,7 @@ mod tests;
 mod unreachable;
 mod whole_log;
 
-use crate::collections::BTreeMap;
+use crate::collections::{BTreeMap, BTreeSet};
 use crate::config::{BrokenRule, Config, Ensemble, Membership, Reconfig};
 pub use crate::disk_integrity;
 use crate::edition::Edition;
@@ -170,6 +170,7 @@ impl Peer {
             lost_history: None,
             slow_discoveries: 0,
             overruled_members: None,
+            short_voters: BTreeSet::new(),
             leader_copy: Default::default(),
             is_tree_tentative: false,
             edition,

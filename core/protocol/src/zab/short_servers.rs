@@ -2,7 +2,7 @@
 //!
 //! * A learner reports its shortage. The leader refuses only those writes for which no quorum has room, and tells its
 //!   learners, so that they refuse the same without a transaction.
-//! * While nothing is refused, a short leader hands over, and a short learner follows until it is full. Then it steps
+//! * While nothing is refused, commits wait for a quorum that has room. A short leader hands over, and a short learner follows until it is full. Then it steps
 //!   aside.
 //! * A server that has no room for a leader's data stays out, unless that leader needs it for its quorum.
 //!
@@ -16,7 +16,7 @@ use crate::space::{DataSize, Resource, Room, Shortage};
 use crate::time::Instant;
 use crate::wire::peer::{PeerMsg, SHORTAGE};
 use crate::zab::comment_lines::Contact;
-use crate::zab::{Peer, Role, StepContext};
+use crate::zab::{Peer, PeerState, Role, StepContext};
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -41,11 +41,43 @@ pub(super) struct Shortages {
     sent: BTreeMap<ConnId, Shortage>,
     /// The shortage because of which the ensemble refuses writes.
     refusal: Option<Shortage>,
-    /// Since when this server has been short in its present role, while the ensemble refuses nothing.
-    outvoted_since: Option<Instant>,
+    outvoted: Option<Outvoted>,
     handed_over_at: Option<Instant>,
     /// What it has stepped aside for, until it serves again.
     pub(super) aside: Option<Resource>,
+}
+
+/// This server is short in its present role, and the ensemble refuses nothing.
+#[derive(Clone, Copy, Debug)]
+#[cfg_attr(feature = "checkpoint", derive(serde::Serialize, serde::Deserialize))]
+struct Outvoted {
+    since: Instant,
+    /// Otherwise it has filled up since, with writes that a quorum with room has committed.
+    was_full: bool,
+}
+
+impl Outvoted {
+    /// Whether it is certain that the others have room, and this server must leave now that `full` is used up.
+    fn must_leave(self, full: Resource, now: Instant) -> bool {
+        match full {
+            // The system would end the process.
+            Resource::Memory => true,
+            // Suppose that another program fills several disks at once. The other servers will report that in a moment,
+            // and then this one is needed. Writes to a full disk only wait.
+            Resource::Disk => !self.was_full || now.since(self.since) >= REPORT_WAIT,
+        }
+    }
+}
+
+impl PeerState {
+    /// Whether the voters with room among `acks` can commit `zxid` by themselves.
+    pub(super) fn commits_without_short_voters(&self, zxid: Zxid, acks: &BTreeSet<ServerId>) -> bool {
+        if self.short_voters.is_empty() {
+            return true;
+        }
+        let with_room = acks.iter().copied().filter(|voter| !self.short_voters.contains(voter)).collect();
+        self.members.commits(zxid, &with_room)
+    }
 }
 
 impl Peer {
@@ -103,25 +135,23 @@ impl Peer {
 
     /// What this learner lacks for the next transaction, if the ensemble goes on without it.
     fn is_overrun(&self, now: Instant) -> Option<Resource> {
-        let since = self.shortages.outvoted_since?;
+        let outvoted = self.shortages.outvoted?;
         let resource = self.room()?.full?;
         let Role::Learning(learner) = &self.role else { return None };
 
-        let must_leave = match resource {
-            // The system would end the process.
-            Resource::Memory => true,
-            // Suppose that another program fills the disks of two followers at once. The leader needs one of them, and
-            // will say so in a moment. Apache's leader can't say that. Writes to a full disk only wait.
-            Resource::Disk => self.is_known_as_zebu(learner.leader()) && now.since(since) >= REPORT_WAIT,
-        };
-        must_leave.then_some(resource)
+        // Apache's leader can't say that it needs this server, so that uses its disk to the end.
+        if resource == Resource::Disk && !self.is_known_as_zebu(learner.leader()) {
+            return None;
+        }
+        outvoted.must_leave(resource, now).then_some(resource)
     }
 
     /// Brings the refusal up to date, tells the others, and hands over if that is due. To be called after each input.
     pub(super) fn review_shortages(&mut self, cx: &mut StepContext<'_>) {
         let own = self.own_shortage();
-        let Shortages { received, sent, refusal, outvoted_since, .. } = &self.shortages;
-        if own.is_none() && received.is_empty() && sent.is_empty() && refusal.is_none() && outvoted_since.is_none() {
+        let Shortages { received, sent, refusal, outvoted, .. } = &self.shortages;
+        let is_known = !received.is_empty() || !sent.is_empty() || refusal.is_some() || outvoted.is_some();
+        if own.is_none() && !is_known && self.state.short_voters.is_empty() {
             return;
         }
 
@@ -141,15 +171,37 @@ impl Peer {
         self.send_shortage(news, &open, cx);
 
         if own.is_some() && refusal.is_none() && self.is_established() {
-            self.shortages.outvoted_since.get_or_insert(cx.now.mono);
+            let was_full = self.room().is_some_and(|room| room.full.is_some());
+            self.shortages.outvoted.get_or_insert(Outvoted { since: cx.now.mono, was_full });
         } else {
-            self.shortages.outvoted_since = None;
+            self.shortages.outvoted = None;
         }
+        self.review_short_voters(&open, cx);
         if let Some(own) = own
             && self.is_handover_due(cx.now.mono)
         {
             self.shortages.handed_over_at = Some(cx.now.mono);
             self.step_aside(own.resource, cx);
+        }
+    }
+
+    /// Says whose acknowledgements don't count, and commits what that allows.
+    ///
+    /// Suppose that a short follower acknowledges quickly, and the one that seems to have room is far behind. That one
+    /// would notice its own shortage only when too much is committed, and both would be overrun.
+    fn review_short_voters(&mut self, open: &BTreeMap<ConnId, ServerId>, cx: &mut StepContext<'_>) {
+        let mut short = BTreeSet::new();
+        if matches!(self.role, Role::Leading(_)) && self.refusal().is_none() {
+            short.extend(self.shortages.received.keys().filter_map(|conn| open.get(conn)));
+            short.extend(self.own_shortage().map(|own| own.server));
+        }
+        if short == self.state.short_voters {
+            return;
+        }
+
+        self.state.short_voters = short;
+        if let Role::Leading(leader) = &mut self.role {
+            leader.commit_acknowledged(&mut self.state, cx);
         }
     }
 
@@ -208,22 +260,28 @@ impl Peer {
     }
 
     fn is_handover_due(&self, now: Instant) -> bool {
-        let Some(since) = self.shortages.outvoted_since else { return false };
+        let Some(outvoted) = self.shortages.outvoted else { return false };
         if !matches!(self.role, Role::Leading(_)) || !self.state.can_be_replaced() {
             return false;
         }
-        if self.room().is_some_and(|room| room.full == Some(Resource::Memory)) {
+        let full = self.room().and_then(|room| room.full);
+        if full == Some(Resource::Memory) {
             return true;
         }
+        if self.shortages.handed_over_at.is_some_and(|at| now.since(at) < HANDOVER_INTERVAL) {
+            return false;
+        }
 
-        // Servers of the same size get short together. An election would then only disturb the clients.
-        let has_waited = now.since(since) >= REPORT_WAIT;
-        has_waited && self.shortages.handed_over_at.is_none_or(|at| now.since(at) >= HANDOVER_INTERVAL)
+        match full {
+            Some(resource) => outvoted.must_leave(resource, now),
+            // Servers of the same size get short together. An election would then only disturb the clients.
+            None => now.since(outvoted.since) >= REPORT_WAIT,
+        }
     }
 
     fn step_aside(&mut self, resource: Resource, cx: &mut StepContext<'_>) {
         self.shortages.aside = Some(resource);
-        self.shortages.outvoted_since = None;
+        self.shortages.outvoted = None;
         // `StandDown` can't grow. This is its reason for a server that can store nothing more.
         self.stand_down(StandDown::DiskHangs, cx);
     }

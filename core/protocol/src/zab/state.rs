@@ -1,6 +1,6 @@
 //! The state that all roles share, and what a step passes between them, the replicated state and the service.
 
-use crate::collections::BTreeMap;
+use crate::collections::{BTreeMap, BTreeSet};
 use crate::config::{BrokenRule, Config, Ensemble, Membership, TextError};
 use crate::disk_integrity::DiskIntegrity;
 use crate::edition::Edition;
@@ -166,6 +166,9 @@ pub struct PeerState {
     /// The tree may contain transactions that are never committed. See `whole_log.rs`.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) is_tree_tentative: bool,
+    /// While leading: the servers that are short of disk or memory, if the others are a quorum.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    pub(super) short_voters: BTreeSet<ServerId>,
     /// The rules that apply.
     #[cfg_attr(feature = "checkpoint", serde(default = "Edition::unnamed"))]
     pub(super) edition: Edition,

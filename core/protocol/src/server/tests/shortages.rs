@@ -113,6 +113,32 @@ fn a_voter_that_is_down_has_no_room() {
 }
 
 #[test]
+fn a_short_follower_commits_nothing_that_the_one_with_room_lacks() {
+    let mut net = Net::measuring(3);
+    let client = net.client(3);
+    net.set_room(1, short(Restriction::Growth));
+
+    net.hold(2);
+    let mut body = BytesMut::new();
+    create("/waits", 0).encode(&mut body);
+    let write =
+        Submission::Write { session: client.session, xid: 1, op: OpCode::Create, body: body.freeze(), auth: vec![] };
+    assert_eq!(net.submit(3, client.conn, write), []);
+
+    net.kill(2);
+    assert!(net.server(3).store().0.tree.exists("/waits"), "the short one is needed now");
+}
+
+#[test]
+fn a_leader_that_fills_up_hands_over_at_once() {
+    let mut net = Net::measuring(3);
+    net.set_room(3, short(Restriction::Growth));
+    assert!(net.serves(3));
+    net.set_room(3, full(Resource::Disk));
+    assert!(!net.serves(3));
+}
+
+#[test]
 fn a_short_leader_hands_over_once() {
     let mut net = Net::measuring(5);
     net.set_room(4, short(Restriction::Growth));

@@ -120,6 +120,9 @@ impl Leader {
             if !enough || !is_sent || self.designated_leader.is_some() || state.is_disk_lagging() {
                 break;
             }
+            if !state.commits_without_short_voters(*next, acks) {
+                break;
+            }
 
             if state.removes_follower(*next) {
                 self.storing_members = Some(state.store_open_change_as_committed(cx.fx));
