@@ -175,7 +175,7 @@ impl Peer {
                 }
             }
             let mut learner = Learner::new(&self.state, leader, self.final_vote.epoch, cx);
-            if self.needs_room_of_old_files(leader) {
+            if self.needs_room_of_old_data(leader) {
                 learner.prefer_snapshot();
             }
             self.role = Role::Learning(learner);

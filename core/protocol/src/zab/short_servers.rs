@@ -4,7 +4,7 @@
 //!   learners, so that they refuse the same without a transaction.
 //! * While nothing is refused, commits wait for a quorum that has room. A short leader hands over, and a short learner follows until it is full. Then it steps
 //!   aside.
-//! * A server that has no room for a leader's data stays out, unless that leader needs it for its quorum.
+//! * A server stays out while a leader's data doesn't fit. One that is only full joins when it is needed.
 //!
 //! Safety depends on none of this. To the other servers it looks like a server that is slow or has lost its link.
 
@@ -303,26 +303,34 @@ impl Peer {
         self.state.members.has_quorum(&others).then_some(now + HEAD_START)
     }
 
-    /// Whether this server leaves `leader` to its other `supporters`, because it has no room to follow.
+    /// Whether this server has no room to follow `leader`, who has these `supporters`.
     pub(super) fn stays_aside(&mut self, leader: ServerId, supporters: &BTreeSet<ServerId>) -> bool {
-        let me = self.state.config.id;
-        let Some(room) = self.room() else { return false };
-        let mut others = supporters.clone();
-        others.remove(&me);
-        if leader == me || !self.state.members.has_quorum(&others) {
-            return false;
-        }
-
-        let lacking = match self.contact_of(leader).and_then(|contact| contact.data) {
-            Some(data) => room.lacks_for(data).or_else(|| self.would_leave_again(room, data, &others)),
-            // Apache's server doesn't say how much data it has. Only too little memory would end this server.
-            None if room.full == Some(Resource::Memory) => room.full,
-            None => None,
-        };
+        let lacking = self.lacks_room_to_follow(leader, supporters);
         if lacking.is_some() {
             self.shortages.aside = lacking;
         }
         lacking.is_some()
+    }
+
+    fn lacks_room_to_follow(&self, leader: ServerId, supporters: &BTreeSet<ServerId>) -> Option<Resource> {
+        let room = self.room()?;
+        if leader == self.state.config.id {
+            return None;
+        }
+        let mut others = supporters.clone();
+        others.remove(&self.state.config.id);
+
+        let Some(data) = self.contact_of(leader).and_then(|contact| contact.data) else {
+            // Apache's server doesn't say how much data it has. Only too little memory would end this server.
+            let is_spared = self.state.members.has_quorum(&others);
+            return if is_spared && room.full == Some(Resource::Memory) { room.full } else { None };
+        };
+        // Even a leader that needs this server would gain nothing. Its data would end this process, and each later one
+        // that reads the log.
+        if let Some(resource) = room.lacks_for(data, self.unapplied()) {
+            return Some(resource);
+        }
+        self.would_leave_again(room, data, &others)
     }
 
     /// What this server would step aside for, right after it has joined a leader with this much data.
@@ -340,15 +348,26 @@ impl Peer {
         if self.state.members.has_quorum(&with_room) { room.full } else { None }
     }
 
-    /// Whether this server should take a snapshot from `leader`, which replaces its files.
+    /// Whether this server should take a snapshot from `leader`, which replaces its files and its tree.
     ///
-    /// Suppose that clients have deleted the data that filled its disk. The log of that data would take the rest.
-    pub(super) fn needs_room_of_old_files(&self, leader: ServerId) -> bool {
+    /// Suppose that clients have deleted or overwritten the data that filled it. The log of that would take the rest.
+    pub(super) fn needs_room_of_old_data(&self, leader: ServerId) -> bool {
         let Some(room) = self.room() else { return false };
         let Some(data) = self.contact_of(leader).and_then(|contact| contact.data) else { return false };
 
         let has_missed_much = self.stepped_aside().is_some() || room.gains_by_copy_of(data);
-        room.disk.is_some() && has_missed_much && data.bytes <= room.growth_on_disk
+        room.shortage().is_some() && has_missed_much && data.bytes <= room.growth_on_disk
+    }
+
+    /// At most what the transactions outside the tree add to it. After a start, these are the end of the log.
+    fn unapplied(&self) -> DataSize {
+        let history = &self.state.history;
+        let mut size = DataSize::default();
+        for entry in history.after(history.committed()) {
+            size.bytes += entry.txn.len() as u64;
+            size.znodes += 1;
+        }
+        size
     }
 
     fn contact_of(&self, server: ServerId) -> Option<Contact> {

@@ -219,7 +219,10 @@ fn full_servers_follow_again_after_a_rolling_restart() {
 fn a_server_stays_out_while_the_data_does_not_fit() {
     let with_size = |bytes| Room { data: DataSize::new(bytes, 1), ..Room::default() };
     let mut net = Net::measuring(3);
-    net.set_room(1, Room { data: DataSize::new(9000, 1), growth_in_memory: 500, ..full(Resource::Memory) });
+    net.set_room(
+        1,
+        Room { data: DataSize::new(9000, 1), growth_in_memory: 0, free_memory: 500, ..full(Resource::Memory) },
+    );
     assert!(net.takes_growth(2));
 
     for (bytes, serves) in [(20_000, false), (9000, false), (5000, true)] {
@@ -227,6 +230,26 @@ fn a_server_stays_out_while_the_data_does_not_fit() {
         net.run(5 * SECOND);
         assert_eq!(net.serves(1), serves, "{bytes} bytes");
     }
+}
+
+#[test]
+fn a_server_does_not_take_data_that_would_end_it_even_if_it_is_needed() {
+    let mut net = Net::measuring(3);
+    net.set_room(
+        1,
+        Room { data: DataSize::new(9000, 1), growth_in_memory: 0, free_memory: 500, ..full(Resource::Memory) },
+    );
+    assert!(net.takes_growth(2));
+    net.set_room(3, Room { data: DataSize::new(20_000, 1), ..Room::default() });
+    let logged = net.server(1).status().logged;
+
+    net.kill(2);
+    net.run(30 * SECOND);
+    assert_eq!(net.server(1).status().logged, logged);
+
+    net.start(2);
+    net.run(5 * SECOND);
+    assert!(net.takes_growth(2));
 }
 
 /// Three servers that refuse, and a client of a follower.

@@ -54,7 +54,7 @@ pub struct Learner {
     /// The whole state is only wanted because the digests differ: see `zab/leader_copy.rs`.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     is_copying: bool,
-    /// The disk has room for the leader's state, but perhaps not for the transactions that it has missed.
+    /// This server has room for the leader's state, but perhaps not for the transactions that it has missed.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     prefers_snapshot: bool,
     /// The epoch in which the leader says it is established. Set if this server has lost data and must not help to
