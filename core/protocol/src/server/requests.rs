@@ -377,6 +377,12 @@ impl Service {
         if matches!(event, PeerEvent::Established | PeerEvent::Joined) {
             self.fuzzy_upto.get_or_insert(peer.state().history.last());
             self.local.is_state_unconfirmed = false;
+            // An older Apache server would lose half of such a multi when it replays this log. After a snapshot, it
+            // has no need to.
+            let (has_create2_in_multi, _) = store.apply(|state, _| state.tree.take_create2_in_multi());
+            if has_create2_in_multi {
+                self.trigger.make_due();
+            }
         }
         match event {
             PeerEvent::Established => self.start_leading(peer, store, now, fx),

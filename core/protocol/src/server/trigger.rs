@@ -35,6 +35,11 @@ impl SnapshotTrigger {
         self.bytes = self.bytes.saturating_add(logged.bytes as u64);
     }
 
+    /// Asks for a snapshot now.
+    pub fn make_due(&mut self) {
+        self.counted = u32::MAX;
+    }
+
     /// Whether a snapshot is due.
     pub fn is_due(&self) -> bool {
         self.counted > self.count_point || (self.size_limit > 0 && self.bytes > self.size_point)

@@ -76,6 +76,11 @@ impl Tree {
         Applied { outcome, changes: changes.list, diverged }
     }
 
+    /// Whether a multi with a create2 was applied since the last call. Zebu 0.3.0 and Apache 3.9 log those.
+    pub(crate) fn take_create2_in_multi(&mut self) -> bool {
+        core::mem::take(&mut self.has_create2_in_multi)
+    }
+
     fn apply_multi(&mut self, header: &TxnHeader, txns: &[TxnBody], changes: &mut Changes<'_>) -> Outcome {
         let is_error = |body: &&TxnBody| matches!(body, TxnBody::Error { .. });
         if txns.iter().any(|body| is_error(&body)) {
@@ -88,6 +93,7 @@ impl Tree {
             return Ok(Response::Multi(results.collect()));
         }
 
+        self.has_create2_in_multi |= txns.iter().any(|body| matches!(body, TxnBody::Create { v2: true, .. }));
         self.preload_with_parents(txns.iter().filter_map(|body| match body {
             TxnBody::Create { path, .. } | TxnBody::Delete { path, .. } | TxnBody::SetData { path, .. } => {
                 Some(&**path)

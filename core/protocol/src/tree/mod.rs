@@ -111,6 +111,9 @@ pub struct Tree {
     /// The quotas whose subtrees are still being counted.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     quota_counts: BTreeMap<Box<str>, QuotaCount>,
+    /// Whether a multi with a create2 was applied since somebody last asked.
+    #[cfg_attr(feature = "checkpoint", serde(default))]
+    has_create2_in_multi: bool,
 }
 
 impl Default for Tree {
@@ -162,6 +165,7 @@ impl Tree {
             ttl_counts: TtlCounts::default(),
             high_counters: BTreeSet::new(),
             quota_counts: BTreeMap::new(),
+            has_create2_in_multi: false,
         }
     }
 

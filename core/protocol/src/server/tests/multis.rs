@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::wire::client::OpResult;
-use crate::wire::txn::TxnBody;
+use crate::wire::txn::{TxnBody, TxnHeader};
 
 fn create_as(op: OpCode, path: &str, flags: i32) -> Request {
     Request::Create { op, path: path.into(), data: Some(Bytes::from_static(b"data")), acl: Acl::open(), flags }
@@ -35,5 +35,31 @@ fn a_create2_is_logged_as_a_create_and_answered_with_its_stat() {
         let (_, logged) = net.disks[&ServerId(at)].entries.last().unwrap();
         let TxnBody::Multi { txns } = Txn::decode(logged.clone()).unwrap().body else { panic!("no multi") };
         assert!(!txns.iter().any(|txn| matches!(txn, TxnBody::Create { v2: true, .. })), "{txns:?}");
+    }
+}
+
+#[test]
+fn a_log_with_a_create2_in_a_multi_is_followed_by_a_snapshot() {
+    for v2 in [false, true] {
+        let zxid = Zxid::new(Epoch(1), 1);
+        let create = TxnBody::Create {
+            v2,
+            path: "/a".into(),
+            data: None,
+            acl: Acl::open(),
+            ephemeral: false,
+            parent_cversion: 1,
+        };
+        let header = TxnHeader { session: SessionId(1), cxid: 1, zxid, time_ms: 0 };
+        let txn = Txn { header, body: TxnBody::Multi { txns: vec![create] }, digest: None };
+
+        let mut net = Net::new(1, 0);
+        net.run(Duration::from_secs(1));
+        net.kill(1);
+        net.disks.get_mut(&ServerId(1)).unwrap().entries.push((zxid, txn.encode()));
+        net.start(1);
+        net.run(Duration::from_secs(1));
+
+        assert_eq!(net.server(1).service().compacted >= Some(zxid), v2);
     }
 }
