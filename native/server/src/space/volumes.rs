@@ -85,6 +85,11 @@ impl Volumes {
                 measured.push(Measured { dir: dir.clone(), outlook: disk.outlook(), disk });
             }
         }
+
+        if let [snapshots, logs] = &mut measured[..] {
+            snapshots.disk.frees_small_log = self.purges && !logs.disk.is_ample();
+            snapshots.outlook = snapshots.disk.outlook();
+        }
         Ok(measured)
     }
 

@@ -163,7 +163,8 @@ impl Situation<'_> {
         }
 
         let mut remedies = vec!["enlarge the disk or free some space".to_string()];
-        if !volumes.purges {
+        // A purge would remove nothing otherwise.
+        if !volumes.purges && disk.snapshots.len() >= volumes.retain {
             remedies.push("run `zebu purge ZOO_CFG`, and set autopurge.purgeInterval".into());
         }
         if volumes.retain > 3 {
@@ -178,7 +179,7 @@ impl Situation<'_> {
 
         format!(
             "This server is short of disk: {} has {} MiB free, and needs {} MiB for snapshots and the log's reserve. To \
-             go on, {}",
+             go on, {}. See \"Make room\" in docs/operations.md",
             dir.display(),
             disk.free.max(0) >> 20,
             (disk.room_for_growth() >> 20) + 1,

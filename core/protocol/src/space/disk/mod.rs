@@ -40,6 +40,8 @@ pub struct Disk {
     /// The size of the next snapshot; 0 if it goes to another disk.
     pub snapshot: i64,
     pub has_logs: bool,
+    /// The log is on another disk, which needs snapshots and purges to have room.
+    pub frees_small_log: bool,
     /// The room for the log of deletes, which are the way out of a shortage; 0 unless this disk has both snapshots and
     /// logs.
     pub deletes: i64,
@@ -124,12 +126,12 @@ impl Disk {
 
     /// The free space that growth needs.
     pub fn room_for_growth(&self) -> i64 {
-        if self.has_logs {
+        if !self.frees_small_log {
             // After half of the data is deleted, three snapshots fit.
             return (self.snapshot * 3 / 2).max(self.deletes * 5 / 4) + self.floor();
         }
 
-        // The log's disk may be small, so snapshots must never have to wait.
+        // The log's disk is small, so snapshots must never have to wait.
         let kept: i64 = self.snapshots.iter().rev().take(3).map(|(_, bytes)| bytes).sum();
         (3 * self.snapshot - kept).max(0) + self.snapshot + self.floor()
     }

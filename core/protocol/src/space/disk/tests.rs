@@ -226,3 +226,10 @@ fn a_server_with_one_snapshot_makes_more_while_they_still_fit() {
         assert!((0..3000).all(|_| model.write(MIB, 0)), "{room_mib} MiB");
     }
 }
+
+#[test]
+fn a_disk_with_only_snapshots_needs_room_for_four_only_if_a_small_log_relies_on_them() {
+    let disk = Disk { free: 75 * MIB, snapshot: 20 * MIB, has_logs: false, ..Model::new(600, 3).disk };
+    assert_eq!(disk.outlook().restriction, None);
+    assert_eq!(Disk { frees_small_log: true, ..disk }.outlook().restriction, Some(Restriction::Growth));
+}

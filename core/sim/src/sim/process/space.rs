@@ -171,6 +171,7 @@ impl Process {
             }
         }
         Disk {
+            frees_small_log: false,
             free: self.free_disk().cast_signed() - unsynced.cast_signed(),
             snapshot: tree.snapshot_size().cast_signed(),
             has_logs: true,
