@@ -327,10 +327,16 @@ impl Peer {
         };
         // Even a leader that needs this server would gain nothing. Its data would end this process, and each later one
         // that reads the log.
-        if let Some(resource) = room.lacks_for(data, self.unapplied()) {
+        if let Some(resource) = self.lacks_room_for_data_of(leader) {
             return Some(resource);
         }
         self.would_leave_again(room, data, &others)
+    }
+
+    /// What this server lacks to hold the data of another one.
+    pub(super) fn lacks_room_for_data_of(&self, server: ServerId) -> Option<Resource> {
+        let data = self.contact_of(server)?.data?;
+        self.room()?.lacks_for(data, self.unapplied())
     }
 
     /// What this server would step aside for, right after it has joined a leader with this much data.

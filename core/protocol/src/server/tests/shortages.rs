@@ -246,6 +246,7 @@ fn a_server_does_not_take_data_that_would_end_it_even_if_it_is_needed() {
     net.kill(2);
     net.run(30 * SECOND);
     assert_eq!(net.server(1).status().logged, logged);
+    assert_eq!(net.server(1).status().vote.leader, ServerId(1), "its vote would elect a leader without a quorum");
 
     net.start(2);
     net.run(5 * SECOND);

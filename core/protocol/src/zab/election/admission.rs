@@ -28,6 +28,7 @@ impl Peer {
             self.settle_older_round(from, notification, cx)?;
             self.restart_if_candidate_withdrew(received, cx)?;
             self.bring_candidate_to_apache(from, notification, cx);
+            self.require_room_for(notification.vote.leader)?;
         }
 
         self.require_electable(notification)
@@ -169,6 +170,16 @@ impl Peer {
         let is_candidate = round == self.round && received.from == voting.proposal.leader;
         let has_withdrawn = vote.leader == ServerId::NONE || self.state.is_better_vote(&voting.proposal, &vote);
         if is_candidate && has_withdrawn { self.restart_with(received, cx) } else { Continue(()) }
+    }
+
+    /// This server votes for no candidate that it could not follow.
+    ///
+    /// Suppose that it elects one of two others, and stays out. The third server then finds no established leader, gets
+    /// this server's vote too, and the two never look for a leader at the same time.
+    fn require_room_for(&mut self, candidate: ServerId) -> ControlFlow<()> {
+        let Some(resource) = self.lacks_room_for_data_of(candidate) else { return Continue(()) };
+        self.shortages.aside = Some(resource);
+        Break(())
     }
 
     /// The candidate must be allowed to lead, and have the data of this ensemble.

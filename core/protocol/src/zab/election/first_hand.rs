@@ -129,7 +129,7 @@ impl Peer {
     fn best_backed_candidate(&self, now: Instant) -> Option<Vote> {
         let looking = self.state.all_in_contact(now).filter(|(_, info)| info.state == ServerState::Looking);
         let others = looking.filter_map(|(server, info)| {
-            let vote = info.candidacy(server).filter(|vote| self.state.could_follow(vote))?;
+            let vote = info.candidacy(server).filter(|vote| self.could_follow(vote))?;
             let is_backed = info.contact.map_or_else(|| self.lacks_only_my_vote(vote), |c| c.has_quorum == Some(true));
             is_backed.then_some(vote)
         });
@@ -154,7 +154,11 @@ impl Peer {
     /// Whether this looking server is free to follow `server`.
     pub(super) fn backs(&self, server: ServerId, now: Instant) -> bool {
         let candidacy = self.state.heard(server, now).and_then(|info| info.candidacy(server));
-        candidacy.is_some_and(|vote| self.state.could_follow(&vote)) && !self.has_better_than_unreachable(server, now)
+        candidacy.is_some_and(|vote| self.could_follow(&vote)) && !self.has_better_than_unreachable(server, now)
+    }
+
+    fn could_follow(&self, vote: &Vote) -> bool {
+        self.state.could_follow(vote) && self.lacks_room_for_data_of(vote.leader).is_none()
     }
 
     /// Whether the quorum port of `server` has failed, and another candidate can be elected instead.

@@ -38,7 +38,7 @@
 //! | 21 | With an empty disk, vote for the only copy of the data. | One server could never grow to three otherwise. | `../growth.rs` |
 //! | 22 | Count the quorums of shorter member lists too. | Each list could have its own leader. | `../member_lists.rs` |
 //! | 23 | As a future member with the longest log, show the open change to servers that lack it. As the one that remains of two, complete it. | They could not vote for you, and you not for them. The other may be gone. | `future_member.rs`, `../reconfig.rs` |
-//! | 24 | If you are short of disk or memory, give the others a head start. Join no leader whose data doesn't fit. If you are full, join only one that needs you. | A short leader would hand over at once, and a full learner would leave. | `../short_servers.rs` |
+//! | 24 | If you are short of disk or memory, give the others a head start. Neither elect nor join a leader whose data doesn't fit. If you are full, join only one that needs you. | A short leader would hand over at once, and a full learner would leave. | `../short_servers.rs` |
 //!
 //! The files named `earlier.rs` have the rules that only old links and recordings use.
 //!
