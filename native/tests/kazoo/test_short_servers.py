@@ -45,6 +45,25 @@ class ShortServers(EnsembleTest):
         self.outgrow_and_shrink(small, rounds=200)
         self.assertLess(peak_kib(small), 128 << 10)
 
+    def test_a_sync_does_not_take_the_last_room_of_a_server(self):
+        ensemble = self.begin([32, None, None], **AUTOPURGE)
+        small = ensemble[1]
+        for number in range(20):
+            ensemble.client(small).create(f"/{number}", bytes(500_000))
+        small.stop()
+        fill_disk(small, leave=6 << 20)
+
+        # No snapshot fits, the data stays as large, and the leader has these in its memory.
+        client = ensemble.client(ensemble.leader())
+        for _ in range(24):
+            client.set("/0", bytes(500_000))
+        small.start()
+        small.wait_for_log("stepping aside")
+
+        for number in range(20):
+            client.delete(f"/{number}")
+        ensemble.all_serve()
+
     def test_a_short_leader_hands_over_and_follows(self):
         ensemble = self.begin([32, 32, 32])
         leader = ensemble.leader()

@@ -25,6 +25,9 @@ use serde::{Deserialize, Serialize};
 /// About the memory that a znode needs in addition to its size in a snapshot.
 const ZNODE_OVERHEAD_BYTES: u64 = 128;
 
+/// The same for the smallest znodes, which need no allocation of their own.
+const MIN_ZNODE_OVERHEAD_BYTES: u64 = 40;
+
 /// How much data a server has.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -49,6 +52,11 @@ impl DataSize {
     /// About the bytes of memory that it needs without gaps.
     pub fn in_memory(self) -> u64 {
         self.bytes.saturating_add(self.znodes.saturating_mul(ZNODE_OVERHEAD_BYTES))
+    }
+
+    /// A higher guess could keep a new server out, although its equals hold this data.
+    fn least_in_memory(self) -> u64 {
+        self.bytes.saturating_add(self.znodes.saturating_mul(MIN_ZNODE_OVERHEAD_BYTES))
     }
 }
 
@@ -111,7 +119,7 @@ impl Room {
         let own = DataSize::new(self.data.bytes + unapplied.bytes, self.data.znodes + unapplied.znodes);
         // A server that is full may still take the few writes that it has just missed.
         let in_memory = self.growth_in_memory.max(self.free_memory / 4);
-        if data.in_memory().saturating_sub(own.in_memory()) > in_memory {
+        if data.least_in_memory().saturating_sub(own.least_in_memory()) > in_memory {
             return Some(Resource::Memory);
         }
         if data.bytes.saturating_sub(own.bytes) > self.growth_on_disk {

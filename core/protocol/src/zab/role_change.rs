@@ -151,6 +151,8 @@ impl Peer {
         }
         self.patience = self.state.edition.has_contacts().then(|| Patience::new(&self.state, cx.now.mono));
 
+        self.note_room_at_start();
+
         let waiting = core::mem::take(&mut self.waiting);
         if leader == self.state.config.id {
             let mut role = Leader::new(&self.state, cx.now.mono);

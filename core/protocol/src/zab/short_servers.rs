@@ -42,6 +42,8 @@ pub(super) struct Shortages {
     /// The shortage because of which the ensemble refuses writes.
     refusal: Option<Shortage>,
     outvoted: Option<Outvoted>,
+    /// Whether it was already full when its present role began.
+    began_full: bool,
     handed_over_at: Option<Instant>,
     /// What it has stepped aside for, until it serves again.
     pub(super) aside: Option<Resource>,
@@ -135,7 +137,6 @@ impl Peer {
 
     /// What this learner lacks for the next transaction, if the ensemble goes on without it.
     fn is_overrun(&self, now: Instant) -> Option<Resource> {
-        let outvoted = self.shortages.outvoted?;
         let resource = self.room()?.full?;
         let Role::Learning(learner) = &self.role else { return None };
 
@@ -143,7 +144,12 @@ impl Peer {
         if resource == Resource::Disk && !self.is_known_as_zebu(learner.leader()) {
             return None;
         }
-        outvoted.must_leave(resource, now).then_some(resource)
+        // What it has missed can be far more than the data that is left of it. The rest of its room is for the snapshot
+        // with which it returns.
+        if self.phase() == PhaseName::Synchronization && !self.shortages.began_full {
+            return Some(resource);
+        }
+        self.shortages.outvoted?.must_leave(resource, now).then_some(resource)
     }
 
     /// Brings the refusal up to date, tells the others, and hands over if that is due. To be called after each input.
@@ -279,6 +285,11 @@ impl Peer {
         }
     }
 
+    /// A role begins.
+    pub(super) fn note_room_at_start(&mut self) {
+        self.shortages.began_full = self.room().is_some_and(|room| room.full.is_some());
+    }
+
     fn step_aside(&mut self, resource: Resource, cx: &mut StepContext<'_>) {
         self.shortages.aside = Some(resource);
         self.shortages.outvoted = None;
@@ -361,8 +372,18 @@ impl Peer {
         let Some(room) = self.room() else { return false };
         let Some(data) = self.contact_of(leader).and_then(|contact| contact.data) else { return false };
 
-        let has_missed_much = self.stepped_aside().is_some() || room.gains_by_copy_of(data);
-        room.shortage().is_some() && has_missed_much && data.bytes <= room.growth_on_disk
+        if data.bytes > room.growth_on_disk {
+            return false;
+        }
+
+        let is_short = room.shortage().is_some();
+        match self.stepped_aside() {
+            Some(Resource::Memory) => true,
+            // If other files had filled its disk and are gone, it can keep its history.
+            Some(Resource::Disk) => is_short,
+            // It may have stepped aside before its last start.
+            None => (is_short || room.data.in_memory() > room.free_memory) && room.gains_by_copy_of(data),
+        }
     }
 
     /// At most what the transactions outside the tree add to it. After a start, these are the end of the log.

@@ -49,8 +49,8 @@ impl RoomLink {
     ) -> Option<Room> {
         let space = &outputs.context.space;
         let serving = server.service().serving();
-        // Before a server serves, it loads its tree or gets the leader's.
-        if serving != self.serving && serving.is_some() {
+        // Before its first batch a server loads its tree, and before it serves it may get the leader's.
+        if self.findings.number == 0 || (serving != self.serving && serving.is_some()) {
             space.await_measurement();
         }
         self.serving = serving;

@@ -253,6 +253,14 @@ fn a_server_does_not_take_data_that_would_end_it_even_if_it_is_needed() {
     assert!(net.takes_growth(2));
 }
 
+#[test]
+fn the_smallest_znodes_of_a_full_server_fit_into_an_empty_one_of_its_size() {
+    // A server of 64 MiB was measured to hold these in 51 MiB, and to need 18 MiB without data.
+    let data = DataSize::new(266_528 * 92, 266_528);
+    let empty = Room { growth_in_memory: 41 << 20, free_memory: 46 << 20, ..Room::default() };
+    assert_eq!(empty.lacks_for(data, DataSize::default()), None);
+}
+
 /// Three servers that refuse, and a client of a follower.
 fn refusing(restriction: Restriction) -> (Net, Client) {
     let mut net = Net::measuring(3);
