@@ -114,15 +114,14 @@ impl Room {
         can_receive && data.in_memory() < self.data.in_memory() / 4 * 3
     }
 
-    /// What this server lacks to hold this much data in place of its own, including that of `unapplied` transactions.
-    pub(crate) fn lacks_for(&self, data: DataSize, unapplied: DataSize) -> Option<Resource> {
-        let own = DataSize::new(self.data.bytes + unapplied.bytes, self.data.znodes + unapplied.znodes);
+    /// What this server lacks to hold this much data in place of its own.
+    pub(crate) fn lacks_for(&self, data: DataSize) -> Option<Resource> {
         // A server that is full may still take the few writes that it has just missed.
         let in_memory = self.growth_in_memory.max(self.free_memory / 4);
-        if data.least_in_memory().saturating_sub(own.least_in_memory()) > in_memory {
+        if data.least_in_memory().saturating_sub(self.data.least_in_memory()) > in_memory {
             return Some(Resource::Memory);
         }
-        if data.bytes.saturating_sub(own.bytes) > self.growth_on_disk {
+        if data.bytes.saturating_sub(self.data.bytes) > self.growth_on_disk {
             return Some(Resource::Disk);
         }
         None

@@ -324,7 +324,7 @@ impl Peer {
     }
 
     fn lacks_room_to_follow(&self, leader: ServerId, supporters: &BTreeSet<ServerId>) -> Option<Resource> {
-        let room = self.room()?;
+        let room = self.room_with_log()?;
         if leader == self.state.config.id {
             return None;
         }
@@ -341,13 +341,13 @@ impl Peer {
         if let Some(resource) = self.lacks_room_for_data_of(leader) {
             return Some(resource);
         }
-        self.would_leave_again(room, data, &others)
+        self.would_leave_again(&room, data, &others)
     }
 
     /// What this server lacks to hold the data of another one.
     pub(super) fn lacks_room_for_data_of(&self, server: ServerId) -> Option<Resource> {
         let data = self.contact_of(server)?.data?;
-        self.room()?.lacks_for(data, self.unapplied())
+        self.room_with_log()?.lacks_for(data)
     }
 
     /// What this server would step aside for, right after it has joined a leader with this much data.
@@ -369,7 +369,7 @@ impl Peer {
     ///
     /// Suppose that clients have deleted or overwritten the data that filled it. The log of that would take the rest.
     pub(super) fn needs_room_of_old_data(&self, leader: ServerId) -> bool {
-        let Some(room) = self.room() else { return false };
+        let Some(room) = self.room_with_log() else { return false };
         let Some(data) = self.contact_of(leader).and_then(|contact| contact.data) else { return false };
 
         if data.bytes > room.growth_on_disk {
@@ -386,15 +386,15 @@ impl Peer {
         }
     }
 
-    /// At most what the transactions outside the tree add to it. After a start, these are the end of the log.
-    fn unapplied(&self) -> DataSize {
+    /// Its room, with the data that the transactions outside its tree may add. After a start, these are the end of the log.
+    fn room_with_log(&self) -> Option<Room> {
+        let mut room = *self.room()?;
         let history = &self.state.history;
-        let mut size = DataSize::default();
         for entry in history.after(history.committed()) {
-            size.bytes += entry.txn.len() as u64;
-            size.znodes += 1;
+            room.data.bytes += entry.txn.len() as u64;
+            room.data.znodes += 1;
         }
-        size
+        Some(room)
     }
 
     fn contact_of(&self, server: ServerId) -> Option<Contact> {

@@ -258,7 +258,7 @@ fn the_smallest_znodes_of_a_full_server_fit_into_an_empty_one_of_its_size() {
     // A server of 64 MiB was measured to hold these in 51 MiB, and to need 18 MiB without data.
     let data = DataSize::new(266_528 * 92, 266_528);
     let empty = Room { growth_in_memory: 41 << 20, free_memory: 46 << 20, ..Room::default() };
-    assert_eq!(empty.lacks_for(data, DataSize::default()), None);
+    assert_eq!(empty.lacks_for(data), None);
 }
 
 /// Three servers that refuse, and a client of a follower.
