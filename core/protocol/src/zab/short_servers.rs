@@ -2,8 +2,8 @@
 //!
 //! * A learner reports its shortage. The leader refuses only those writes for which no quorum has room, and tells its
 //!   learners, so that they refuse the same without a transaction.
-//! * While nothing is refused, commits wait for a quorum that has room. A short leader hands over, and a short learner follows until it is full. Then it steps
-//!   aside.
+//! * While nothing is refused, commits wait for a quorum that has room. A short leader hands over, and a short learner
+//!   follows until it is full. Then it steps aside.
 //! * A server stays out while a leader's data doesn't fit. One that is only full joins when it is needed.
 //!
 //! Safety depends on none of this. To the other servers it looks like a server that is slow or has lost its link.
@@ -27,6 +27,12 @@ const REPORT_WAIT: Duration = Duration::from_secs(1);
 /// How long a short server leaves an election to the others.
 const HEAD_START: Duration = Duration::from_secs(1);
 
+/// A server that steps aside with full memory counts as full for so long.
+///
+/// It has room again as soon as its queues are gone. But the size that a leader announces is that of its last measurement,
+/// and a fast writer can double the data before the snapshot is sent. After this time the size shows such a writer.
+const FULL_MEMORY_PAUSE: Duration = Duration::from_secs(4);
+
 /// A leader that is elected again after it has handed over stays for so long. The others may not reach each other.
 const HANDOVER_INTERVAL: Duration = Duration::from_secs(30);
 
@@ -45,6 +51,7 @@ pub(super) struct Shortages {
     /// Whether it was already full when its present role began.
     began_full: bool,
     handed_over_at: Option<Instant>,
+    left_with_full_memory_at: Option<Instant>,
     /// What it has stepped aside for, until it serves again.
     pub(super) aside: Option<Resource>,
 }
@@ -293,6 +300,9 @@ impl Peer {
     fn step_aside(&mut self, resource: Resource, cx: &mut StepContext<'_>) {
         self.shortages.aside = Some(resource);
         self.shortages.outvoted = None;
+        if self.room().is_some_and(|room| room.full == Some(Resource::Memory)) {
+            self.shortages.left_with_full_memory_at = Some(cx.now.mono);
+        }
         // `StandDown` can't grow. This is its reason for a server that can store nothing more.
         self.stand_down(StandDown::DiskHangs, cx);
     }
@@ -315,18 +325,26 @@ impl Peer {
     }
 
     /// Whether this server has no room to follow `leader`, who has these `supporters`.
-    pub(super) fn stays_aside(&mut self, leader: ServerId, supporters: &BTreeSet<ServerId>) -> bool {
-        let lacking = self.lacks_room_to_follow(leader, supporters);
+    pub(super) fn stays_aside(&mut self, leader: ServerId, supporters: &BTreeSet<ServerId>, now: Instant) -> bool {
+        let lacking = self.lacks_room_to_follow(leader, supporters, now);
         if lacking.is_some() {
             self.shortages.aside = lacking;
         }
         lacking.is_some()
     }
 
-    fn lacks_room_to_follow(&self, leader: ServerId, supporters: &BTreeSet<ServerId>) -> Option<Resource> {
-        let room = self.room_with_log()?;
+    fn lacks_room_to_follow(
+        &self,
+        leader: ServerId,
+        supporters: &BTreeSet<ServerId>,
+        now: Instant,
+    ) -> Option<Resource> {
+        let mut room = self.room_with_log()?;
         if leader == self.state.config.id {
             return None;
+        }
+        if self.shortages.left_with_full_memory_at.is_some_and(|at| now.since(at) < FULL_MEMORY_PAUSE) {
+            room.full.get_or_insert(Resource::Memory);
         }
         let mut others = supporters.clone();
         others.remove(&self.state.config.id);

@@ -233,6 +233,24 @@ fn a_server_stays_out_while_the_data_does_not_fit() {
 }
 
 #[test]
+fn a_server_whose_memory_was_full_waits_for_a_newer_size_unless_it_is_needed() {
+    for is_needed in [false, true] {
+        let mut net = Net::measuring(3);
+        net.set_room(1, full(Resource::Memory));
+        assert!(net.takes_growth(2));
+        net.set_room(1, Room::default());
+        if is_needed {
+            net.kill(2);
+        }
+
+        net.run(3 * SECOND);
+        assert_eq!(net.serves(1), is_needed);
+        net.run(5 * SECOND);
+        assert!(net.serves(1));
+    }
+}
+
+#[test]
 fn a_server_does_not_take_data_that_would_end_it_even_if_it_is_needed() {
     let mut net = Net::measuring(3);
     net.set_room(

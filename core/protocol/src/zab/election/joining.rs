@@ -58,7 +58,7 @@ impl Peer {
     /// this server has no room to follow it.
     pub(super) fn join(&mut self, ballot: Ballot, supporters: BTreeSet<ServerId>, cx: &mut StepContext<'_>) -> bool {
         let leader = ballot.vote.leader;
-        if self.stays_aside(leader, &supporters) {
+        if self.stays_aside(leader, &supporters, cx.now.mono) {
             return false;
         }
         if !self.is_confirmed(leader, Some(&supporters).filter(|_| leader == self.state.config.id), cx) {

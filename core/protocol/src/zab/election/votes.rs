@@ -204,7 +204,7 @@ impl Peer {
             return;
         }
 
-        if self.stays_aside(vote.leader, &voters) {
+        if self.stays_aside(vote.leader, &voters, cx.now.mono) {
             // The next round finds that leader established, and waits there until this server has room.
             self.role = Role::Looking(Election::waiting(Some(cx.now.mono + self.state.config.tick)));
             return;
