@@ -27,7 +27,7 @@ const REPORT_WAIT: Duration = Duration::from_secs(1);
 /// How long a short server leaves an election to the others.
 const HEAD_START: Duration = Duration::from_secs(1);
 
-/// A server that steps aside with full memory counts as full for so long.
+/// A server that steps aside with full memory counts as full for at least so long.
 ///
 /// It has room again as soon as its queues are gone. But the size that a leader announces is that of its last measurement,
 /// and a fast writer can double the data before the snapshot is sent. After this time the size shows such a writer.
@@ -300,9 +300,8 @@ impl Peer {
     fn step_aside(&mut self, resource: Resource, cx: &mut StepContext<'_>) {
         self.shortages.aside = Some(resource);
         self.shortages.outvoted = None;
-        if self.room().is_some_and(|room| room.full == Some(Resource::Memory)) {
-            self.shortages.left_with_full_memory_at = Some(cx.now.mono);
-        }
+        let is_memory_full = self.room().is_some_and(|room| room.full == Some(Resource::Memory));
+        self.shortages.left_with_full_memory_at = is_memory_full.then_some(cx.now.mono);
         // `StandDown` can't grow. This is its reason for a server that can store nothing more.
         self.stand_down(StandDown::DiskHangs, cx);
     }
@@ -343,7 +342,7 @@ impl Peer {
         if leader == self.state.config.id {
             return None;
         }
-        if self.shortages.left_with_full_memory_at.is_some_and(|at| now.since(at) < FULL_MEMORY_PAUSE) {
+        if self.still_counts_as_full(&room, now) {
             room.full.get_or_insert(Resource::Memory);
         }
         let mut others = supporters.clone();
@@ -360,6 +359,16 @@ impl Peer {
             return Some(resource);
         }
         self.would_leave_again(&room, data, &others)
+    }
+
+    /// Whether this server has stepped aside with full memory, and has gained too little since.
+    fn still_counts_as_full(&self, room: &Room, now: Instant) -> bool {
+        let (Some(_), Some(left_at)) = (self.shortages.aside, self.shortages.left_with_full_memory_at) else {
+            return false;
+        };
+        // It keeps its recent transactions while it loads a snapshot. So data of the size that it has left with needs
+        // more memory than it did then.
+        now.since(left_at) < FULL_MEMORY_PAUSE || room.free_memory < room.data.in_memory() / 2
     }
 
     /// What this server lacks to hold the data of another one.

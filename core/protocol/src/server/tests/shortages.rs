@@ -251,6 +251,21 @@ fn a_server_whose_memory_was_full_waits_for_a_newer_size_unless_it_is_needed() {
 }
 
 #[test]
+fn a_server_whose_memory_was_full_returns_with_clearly_less_data_or_more_memory() {
+    let with_size = |bytes| Room { data: DataSize::new(bytes, 1), ..Room::default() };
+    for (bytes, free_memory, serves) in [(9000, 2000, false), (5000, 2000, true), (9000, 9000, true)] {
+        let mut net = Net::measuring(3);
+        net.set_room(1, full(Resource::Memory));
+        assert!(net.takes_growth(2));
+        net.set_room(3, with_size(bytes));
+        net.set_room(1, Room { free_memory, ..with_size(9000) });
+
+        net.run(10 * SECOND);
+        assert_eq!(net.serves(1), serves, "{bytes} bytes, {free_memory} free");
+    }
+}
+
+#[test]
 fn a_server_does_not_take_data_that_would_end_it_even_if_it_is_needed() {
     let mut net = Net::measuring(3);
     net.set_room(
