@@ -80,6 +80,9 @@ const PAUSE_IF_FULL: Duration = Duration::from_secs(5);
 /// From this size on, a snapshot is written to a file while it arrives.
 const LARGE_SNAPSHOT: usize = 2 << 20;
 
+/// The size of its further parts. Several wait for the disk, while a server with full memory still has its old tree.
+const SNAPSHOT_PART: usize = 256 << 10;
+
 /// The initial buffer size for the messages of a batch.
 const TURN_BYTES: usize = 16 << 10;
 
@@ -610,7 +613,8 @@ impl<Q: Send + 'static> Shared<Q> {
             if let Some(why) = malformed {
                 return Err(why);
             }
-            if let Some((dir, compression)) = self.large_snapshots.as_ref().filter(|_| buf.len() >= LARGE_SNAPSHOT)
+            let part_bytes = if receiving.is_some() { SNAPSHOT_PART } else { LARGE_SNAPSHOT };
+            if let Some((dir, compression)) = self.large_snapshots.as_ref().filter(|_| buf.len() >= part_bytes)
                 && let Some(part) = decoder.take_snapshot_part(&mut buf)
             {
                 receiving.get_or_insert_with(|| Receiving::begin(dir, *compression, conn)).add(part).await;
