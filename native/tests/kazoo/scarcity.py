@@ -1,6 +1,7 @@
 """Small disks for servers, and a client that writes until it is refused."""
 
 import contextlib
+import errno
 import os
 import pathlib
 import shutil
@@ -27,7 +28,14 @@ def fill_disk(server: Server, leave: int) -> None:
     """Another program takes all but so many bytes of the server's disk, with the file `other`."""
     folder = server.folder / "version-2"
     with open(folder / "other", "wb") as other:
-        os.posix_fallocate(other.fileno(), 0, shutil.disk_usage(folder).free - leave)
+        while (missing := shutil.disk_usage(folder).free - leave) > 0:
+            try:
+                os.posix_fallocate(other.fileno(), 0, missing)
+                return
+            except OSError as error:
+                # The server has written since the measurement.
+                if error.errno != errno.ENOSPC:
+                    raise
 
 
 def peak_kib(server: Server) -> int:
