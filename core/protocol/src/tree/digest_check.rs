@@ -98,7 +98,9 @@ impl DigestCheck {
 
     fn on_match(&mut self) {
         self.matches += 1;
-        (self.fuzzy_in, self.agrees, self.differs_from) = (None, Some(true), None);
+        self.fuzzy_in = None;
+        self.agrees = Some(true);
+        self.differs_from = None;
         // Later writes can hide a gap in the znodes, but sessions and learners would still lack its transactions.
         self.mismatch = self.mismatch.filter(DigestMismatch::begins_epoch);
         if let Some(mismatch) = &mut self.mismatch {
@@ -253,7 +255,9 @@ mod tests {
         assert_eq!(mismatch(&trees[0], None, &log[..5]), None);
 
         let (mut check, mut tree) = (DigestCheck::new(&trees[0], None), trees[0].clone());
-        log[..5].iter().for_each(|txn| check.apply(&mut tree, txn));
+        for txn in &log[..5] {
+            check.apply(&mut tree, txn);
+        }
         assert_eq!((check.differs_from(), check.agrees()), (Some(log[4].header.zxid), None));
         check.apply(&mut tree, &log[5]);
         assert_eq!((check.differs_from(), check.agrees()), (None, Some(true)));

@@ -510,7 +510,8 @@ fn a_restarted_server_serves_its_whole_log_read_only_and_later_drops_what_was_no
         assert_eq!(shown(&net), [true, true]);
 
         net.hold(3);
-        [1, 2].into_iter().for_each(|id| net.start(id));
+        net.start(1);
+        net.start(2);
         net.run(Duration::from_secs(30));
         net.leader();
         net.release(3, 0);
