@@ -71,7 +71,7 @@ enum Command {
     /// Replay a server's recorded inputs and show the server's state at any point.
     Replay(cmd::replay::Args),
     /// Show the role and state of each server of an ensemble.
-    Status(cmd::status::Args),
+    Status(Box<cmd::status::Args>),
     /// Check that the server with this configuration runs on this host and serves clients.
     Probe(cmd::probe::Args),
     /// Open a shell for a ZooKeeper server, or run a single command.
@@ -82,7 +82,7 @@ enum Command {
     /// Save a verified copy of all data, from a running server or from a data directory.
     Backup(Box<cmd::backup::save::Args>),
     /// Restore a backup into the empty data directory of a stopped server.
-    Restore(cmd::backup::restore::Args),
+    Restore(Box<cmd::backup::restore::Args>),
     /// Print, check or truncate transaction logs.
     Log(cmd::disk::log::Args),
     /// Print, check or compare snapshots.
@@ -143,7 +143,7 @@ fn run(build: Build) -> ExitCode {
         #[cfg(feature = "tools")]
         Command::Scenario(args) => cmd::scenario::run(args, build),
         Command::Replay(args) => cmd::replay::run(&args),
-        Command::Status(args) => cmd::status::run(args),
+        Command::Status(args) => cmd::status::run(*args),
         Command::Probe(args) => cmd::probe::run(&args),
         Command::Cli(args) => cmd::cli::run(*args),
         #[cfg(feature = "tools")]

@@ -6,17 +6,22 @@
 //! let (zxid, response) = client.request(Request::GetData { path: "/a".into(), watch: true }).await?;
 //! ```
 
+pub mod access;
 pub mod admin;
-pub mod auth_file;
+mod client_configuration;
 pub mod contact;
 mod dial;
 pub mod examination;
 mod handle;
 pub mod http;
 pub mod identity;
+pub mod login;
+pub mod own_server;
+pub mod route;
 mod run;
 pub mod server_status;
 mod status;
+mod target;
 #[cfg(test)]
 pub(crate) mod tests;
 pub(crate) mod time_limit;

@@ -1,7 +1,7 @@
 //! `zebu lab`: serves the lab, with running servers, recordings or a data folder in its live mode, or exports it.
 
-use crate::client::auth_file;
-use crate::cmd::cli::access::TlsAccess;
+use crate::client::access::AccessFlags;
+use crate::client::{login, route};
 use crate::cmd::demo::{explain_port, explain_wildcard};
 use crate::lab::collector::Collector;
 use crate::lab::data_folder;
@@ -10,7 +10,6 @@ use crate::lab::files::{EmbeddedLab, LabFiles};
 use crate::lab::routes::{self, Live};
 use crate::lab::servers::{Access, Servers};
 use crate::output::{say, say_error};
-use axum::http::HeaderValue;
 use std::error::Error;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -56,18 +55,11 @@ pub struct Args {
     /// Take the web lab from this directory instead of the built-in copy.
     #[arg(long, value_name = "DIR")]
     lab: Option<PathBuf>,
-    /// File with the credentials for the servers, for example digest:user:password. For the event stream, the user needs
-    /// all permissions on the root znode.
-    #[arg(long, value_name = "FILE", conflicts_with = "auth")]
-    auth_file: Option<PathBuf>,
-    /// The credentials themselves. Other users of this machine can see them, so prefer --auth-file.
-    #[arg(long, value_name = "SCHEME:AUTH", default_value = "ip", value_parser = one_line)]
-    auth: String,
     /// URL path of the AdminServer's commands, as set by admin.commandURL on the servers.
     #[arg(long, value_name = "PATH", default_value = "/commands", value_parser = one_line)]
     command_url: String,
     #[command(flatten)]
-    access: TlsAccess,
+    access: AccessFlags,
     #[command(flatten, next_help_heading = "Filter for servers and recordings")]
     filter: Filter,
     #[command(flatten, next_help_heading = "Export")]
@@ -148,8 +140,11 @@ async fn serve(mut args: Args, files: LabFiles) -> Result<(), Box<dyn Error>> {
 
 /// A secret for the lab's address, if the lab reads with credentials that its visitors may not have.
 fn access_key(args: &Args) -> Result<Option<String>, String> {
-    let has_credentials = args.auth_file.is_some() || args.auth != "ip" || args.access.has_certificate();
-    if args.servers.is_empty() || !has_credentials {
+    if args.servers.is_empty() {
+        return Ok(None);
+    }
+    let access = args.access.read().map_err(|error| error.to_string())?;
+    if access.login.is_empty() && access.identity.is_none() {
         return Ok(None);
     }
 
@@ -158,12 +153,9 @@ fn access_key(args: &Args) -> Result<Option<String>, String> {
 }
 
 fn watch(args: Args) -> Result<Live, Box<dyn Error>> {
-    let authorization = match &args.auth_file {
-        Some(file) => auth_file::read(file)?,
-        None => HeaderValue::from_str(&args.auth.replacen(':', " ", 1))?,
-    };
-
-    let (command_url, tls, filter) = (args.command_url, args.access.tls()?, args.filter);
+    let given = args.access.read()?;
+    let authorization = login::authorization(&given.login.credentials, given.login.sasl.as_ref())?;
+    let (command_url, tls, filter) = (args.command_url, route::given_tls(&given)?, args.filter);
     let access = Access { command_url, authorization, tls, filter, is_in_demo: false };
     Ok(Live::of(Servers::watch(args.servers, access, Collector::start()), None))
 }

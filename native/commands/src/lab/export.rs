@@ -8,7 +8,7 @@ use zebu_lab_export::{Files, folder, names, page, single_file};
 /// The options of an export.
 #[derive(Debug, clap::Args)]
 #[group(id = "exporting", conflicts_with_all = [
-    "source", "at", "no_contents", "http", "auth_file", "auth", "command_url", "TlsAccess", "Filter",
+    "source", "at", "no_contents", "http", "command_url", "AccessFlags", "Filter",
 ])]
 pub struct Export {
     /// Write the lab to PATH instead of serving it: as one file that opens without a network if PATH ends in .html,

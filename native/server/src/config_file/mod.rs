@@ -7,6 +7,7 @@
 
 mod apache_keys;
 mod data_dirs;
+mod endpoints;
 mod https;
 mod identity;
 mod jaas;
@@ -47,6 +48,7 @@ pub mod words;
 mod zoo_cfg;
 
 pub use data_dirs::DataDirs;
+pub use endpoints::{Endpoint, Endpoints, Stores};
 pub use error::ConfigError;
 pub use jaas::{login, users_in};
 pub use java::{JavaArgs, JavaSettings};

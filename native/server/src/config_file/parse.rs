@@ -234,7 +234,10 @@ fn check_observer_port(cfg: &ZooCfg, keys: &mut Keys<'_>) -> Result<(), ConfigEr
 }
 
 /// The client address: from `clientPort` and `clientPortAddress`, or from after the `;` of the server's own line.
-fn client_address(keys: &mut Keys<'_>, own: Option<&ServerLine>) -> Result<(Option<String>, Option<u16>), ConfigError> {
+pub(super) fn client_address(
+    keys: &mut Keys<'_>,
+    own: Option<&ServerLine>,
+) -> Result<(Option<String>, Option<u16>), ConfigError> {
     let port = keys.port("clientPort")?;
     let address = keys.host("clientPortAddress")?;
     let Some((line_host, line_port)) = own.and_then(|line| line.client.as_ref()) else {

@@ -277,6 +277,14 @@ fn revocation(file: &Path, keys: &mut Keys<'_>, prefix: &str) -> Result<Option<P
 }
 
 fn store(file: &Path, keys: &mut Keys<'_>, key: &str) -> Result<Option<Store>, ConfigError> {
+    let Some(store) = named_store(file, keys, key)? else { return Ok(None) };
+    // Checks that the password file can be read.
+    store.current_password()?;
+    Ok(Some(store))
+}
+
+/// The store with the keys that begin with `key`. Reads none of its files.
+pub(super) fn named_store(file: &Path, keys: &mut Keys<'_>, key: &str) -> Result<Option<Store>, ConfigError> {
     let location = find_non_empty(keys, &format!("{key}.location"));
     let kind = find_non_empty(keys, &format!("{key}.type"));
     let password = find_non_empty(keys, &format!("{key}.password"));
@@ -297,14 +305,11 @@ fn store(file: &Path, keys: &mut Keys<'_>, key: &str) -> Result<Option<Store>, C
         _ => return Err(keys.wrong(named, "PEM, JKS or PKCS12")),
     }
 
-    let store = Store {
+    Ok(Some(Store {
         file: PathBuf::from(&location.value),
         password: password.map(|entry| Secret::new(entry.value.as_str())),
         password_file: password_file.map(|entry| PathBuf::from(&entry.value)),
-    };
-    // Checks that the password file can be read.
-    store.current_password()?;
-    Ok(Some(store))
+    }))
 }
 
 fn find_non_empty<'a>(keys: &mut Keys<'a>, key: &str) -> Option<&'a Entry> {

@@ -1,7 +1,7 @@
 //! The client's side of TLS, for programs that connect to a server.
 
 use super::certificate::{Host, Role};
-use super::client_cfg::ClientTlsCfg;
+use super::client_cfg::{ClientTlsCfg, OwnServer};
 use super::codec::TlsCodec;
 use super::endpoint::{TlsStream, established};
 use super::error::TlsError;
@@ -14,11 +14,12 @@ use super::status::Problem;
 use super::store;
 use super::trial::Trial;
 use super::trust::{Trust, Verifier};
+use crate::config_file::Store;
 use std::io;
 use std::sync::Arc;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
-use tokio_rustls::rustls::pki_types::ServerName;
+use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
 use tokio_rustls::rustls::{ClientConfig, ClientConnection};
 
 /// Opens TLS connections.
@@ -28,6 +29,9 @@ pub struct ClientTls {
     trust: Arc<Trust>,
     identity: Option<Arc<Identity>>,
     check_names: bool,
+    own_server: Option<OwnServer>,
+    /// The hosts in the certificate of `own_server`, if its key store could be read.
+    own_hosts: Vec<Host>,
 }
 
 impl std::fmt::Debug for ClientTls {
@@ -43,7 +47,7 @@ impl ClientTls {
     /// See [`TlsError`].
     pub fn new(cfg: &ClientTlsCfg) -> Result<ClientTls, TlsError> {
         let builders = Arc::new(Builders::new(None)?);
-        let trust = Arc::new(Trust::new(&cfg.ca.file, store::certificates(&cfg.ca)?, builders.provider())?);
+        let trust = Arc::new(Trust::new(&cfg.ca.file, trusted_in(&cfg.ca)?, builders.provider())?);
         let identity = match &cfg.identity {
             None => None,
             Some((certificate, key)) => {
@@ -54,7 +58,40 @@ impl ClientTls {
                 Some(Arc::new(Identity::new(&certificate.file, entry, builders.provider())?))
             }
         };
-        Ok(ClientTls { builders, trust, identity, check_names: cfg.check_names })
+        Ok(ClientTls {
+            builders,
+            trust,
+            identity,
+            check_names: cfg.check_names,
+            own_server: None,
+            own_hosts: Vec::new(),
+        })
+    }
+
+    /// The same, for a client that has read the `zoo.cfg` of a server.
+    #[must_use]
+    pub fn with_own_server(self, server: OwnServer) -> ClientTls {
+        ClientTls { own_server: Some(server), ..self }
+    }
+
+    /// The same with the key store of that server. The client shows its certificate unless it has one of its own. With
+    /// `trusts_chain`, it also trusts the certificates in there, since a server's trust store may only know its clients.
+    ///
+    /// # Errors
+    /// The store can't be used.
+    pub fn with_key_store(&self, key_store: &Store, trusts_chain: bool) -> Result<ClientTls, TlsError> {
+        let provider = self.builders.provider();
+        let entry = store::key_entry(key_store)?;
+        let mut tls = self.clone();
+        if trusts_chain {
+            let certificates = [&self.trust.certificates[..], &entry.chain].concat();
+            tls.trust = Arc::new(Trust::new(&key_store.file, certificates, provider)?);
+        }
+
+        let identity = Identity::new(&key_store.file, entry, provider)?;
+        tls.own_hosts.clone_from(&identity.certificate.hosts);
+        tls.identity.get_or_insert(Arc::new(identity));
+        Ok(tls)
     }
 
     /// Why servers would refuse the client's certificate. This is no error, since a server may not ask for it.
@@ -90,10 +127,7 @@ impl ClientTls {
 
     fn config(&self, host: &str) -> io::Result<(Arc<ClientConfig>, ServerName<'static>)> {
         let name = ServerName::try_from(host.to_owned()).map_err(|e| io::Error::new(io::ErrorKind::InvalidData, e))?;
-        let check =
-            HostCheck { known: vec![Host::parse(host)], look_up: None, switch: "--insecure-no-hostname".into() };
-        let verifier =
-            Verifier { trust: Trust::clone(&self.trust), host: self.check_names.then_some(check), is_mandatory: true };
+        let verifier = Verifier { trust: Trust::clone(&self.trust), host: self.host_check(host), is_mandatory: true };
 
         let builder = self.builders.client.clone().dangerous().with_custom_certificate_verifier(Arc::new(verifier));
         let config = match &self.identity {
@@ -102,4 +136,22 @@ impl ClientTls {
         };
         Ok((Arc::new(config), name))
     }
+
+    fn host_check(&self, host: &str) -> Option<HostCheck> {
+        let own = self.own_server.as_ref().filter(|own| own.host == host);
+        if !self.check_names || own.is_some_and(|own| own.is_loopback) {
+            return None;
+        }
+
+        let mut known = vec![Host::parse(host)];
+        if own.is_some() {
+            known.extend(self.own_hosts.iter().cloned());
+        }
+        Some(HostCheck { known, look_up: None, switch: "--insecure-no-hostname".into() })
+    }
+}
+
+/// The certificates of a trust store. A key store stands for its chain.
+fn trusted_in(store: &Store) -> Result<Vec<CertificateDer<'static>>, TlsError> {
+    store::certificates(store).or_else(|error| store::key_entry(store).map(|entry| entry.chain).map_err(|_| error))
 }

@@ -12,3 +12,12 @@ pub struct ClientTlsCfg {
     /// Whether a server's certificate must match its host name or address.
     pub check_names: bool,
 }
+
+/// The server whose `zoo.cfg` a client has read. Its certificate need not name the address on which it listens.
+#[derive(Clone, Debug)]
+pub struct OwnServer {
+    /// The host at which the client reaches it.
+    pub host: String,
+    /// Whether the connection never leaves this machine. Then a trusted certificate may have any name.
+    pub is_loopback: bool,
+}

@@ -1,9 +1,9 @@
 //! Replaces TLS in a build without the feature `tls`. Settings that need TLS are refused, so these types have no values.
 
-use super::client_cfg::ClientTlsCfg;
+use super::client_cfg::{ClientTlsCfg, OwnServer};
 use super::error::TlsError;
 use super::status::{Expiry, Problem, Usage};
-use crate::config_file::TlsCfg;
+use crate::config_file::{Store, TlsCfg};
 use bytes::BytesMut;
 use std::io;
 use tokio::net::TcpStream;
@@ -54,6 +54,14 @@ pub enum ClientTls {}
 impl ClientTls {
     pub fn new(_: &ClientTlsCfg) -> Result<ClientTls, TlsError> {
         Err(TlsError::Disabled)
+    }
+
+    pub fn with_own_server(self, _: OwnServer) -> ClientTls {
+        match self {}
+    }
+
+    pub fn with_key_store(&self, _: &Store, _: bool) -> Result<ClientTls, TlsError> {
+        match *self {}
     }
 
     pub fn problem(&self) -> Option<Problem> {

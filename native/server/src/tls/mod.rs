@@ -40,7 +40,7 @@ mod trial;
 #[cfg(feature = "tls")]
 mod trust;
 
-pub use client_cfg::ClientTlsCfg;
+pub use client_cfg::{ClientTlsCfg, OwnServer};
 #[cfg(not(feature = "tls"))]
 pub use disabled::{ClientTls, Tls, TlsCodec, TlsStream, explain, record_per_packet};
 pub use error::TlsError;

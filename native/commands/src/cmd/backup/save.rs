@@ -5,11 +5,11 @@ use super::download::{AdminClient, AdminUrl, DownloadError};
 use super::outcome::{self, WrittenFile};
 use super::partial::remove_when_stopped;
 use super::time;
-use crate::client::auth_file::{self, AuthFileError};
-use crate::cmd::cli::access::TlsAccess;
+use crate::client::access::{AccessError, AccessFlags};
+use crate::client::login::{self, HeaderError};
+use crate::client::route::{self, RouteError};
 use crate::cmd::disk;
 use crate::output::say_error;
-use axum::http::HeaderValue;
 use jiff::Timestamp;
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -59,12 +59,8 @@ pub struct Args {
         default_value = "127.0.0.1:8080"
     )]
     server: Vec<AdminUrl>,
-    /// File with an identity that has all permissions on the root znode, for example digest:user:password
-    /// [default: authenticate by IP address]
-    #[arg(long, value_name = "FILE")]
-    auth_file: Option<PathBuf>,
     #[command(flatten)]
-    tls: TlsAccess,
+    access: AccessFlags,
     /// Give up on a server that sends nothing for this many milliseconds.
     #[arg(long, value_name = "MS", default_value_t = 300_000, value_parser = clap::value_parser!(u32).range(1..))]
     timeout: u32,
@@ -96,9 +92,11 @@ enum SaveError {
     #[error("a server would take {} for one of its own files; choose another directory or name", .0.display())]
     AmongDataFiles(PathBuf),
     #[error(transparent)]
-    Identity(#[from] AuthFileError),
-    #[error("{0}")]
-    Tls(String),
+    Access(#[from] AccessError),
+    #[error(transparent)]
+    Route(#[from] RouteError),
+    #[error(transparent)]
+    Header(#[from] HeaderError),
     #[error("can't start the async runtime: {0}")]
     Runtime(std::io::Error),
     #[error(transparent)]
@@ -185,9 +183,10 @@ fn from_directory(args: &Args, source: &Path, partial: &Path) -> Result<WrittenF
 }
 
 fn download(args: &Args, partial: &Path) -> Result<Backup, SaveError> {
+    let access = args.access.read()?;
     let client = AdminClient {
-        authorization: args.auth_file.as_deref().map_or(Ok(HeaderValue::from_static("ip")), auth_file::read)?,
-        tls: args.tls.tls().map_err(SaveError::Tls)?,
+        authorization: login::authorization(&access.login.credentials, access.login.sasl.as_ref())?,
+        tls: route::given_tls(&access)?,
         patience: Duration::from_millis(args.timeout.into()),
         allow_stale: args.allow_stale,
     };

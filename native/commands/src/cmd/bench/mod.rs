@@ -21,7 +21,8 @@ mod template;
 mod watch;
 mod workload;
 
-use crate::cmd::cli::access::TlsAccess;
+use crate::client::access::AccessFlags;
+use crate::client::route;
 use crate::output::{say, say_error};
 use clap::builder::Resettable;
 use error::BenchError;
@@ -95,7 +96,7 @@ struct Common {
     #[arg(long, value_name = "MS", default_value_t = 30_000, value_parser = clap::value_parser!(i32).range(1..))]
     session_timeout: i32,
     #[command(flatten)]
-    tls: TlsAccess,
+    access: AccessFlags,
 }
 
 #[derive(Debug, clap::Subcommand)]
@@ -158,7 +159,8 @@ fn targets(common: &Common) -> Result<Vec<Target>, BenchError> {
             return Err(BenchError::Options(why));
         }
     }
-    let tls = common.tls.tls().map_err(BenchError::Options)?;
+    let access = common.access.read().map_err(|error| BenchError::Options(error.to_string()))?;
+    let tls = route::given_tls(&access).map_err(|error| BenchError::Options(error.to_string()))?;
     let mut targets = Vec::new();
     for (n, to) in given.into_iter().enumerate() {
         let pids = common.pids.get(n).map_or(Ok(Vec::new()), |text| pids(text))?;

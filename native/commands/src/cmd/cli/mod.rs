@@ -1,7 +1,5 @@
 //! `zebu cli`: a shell for any ZooKeeper server, with zkCli's commands.
 
-pub mod access;
-mod client_configuration;
 mod complete;
 mod data;
 mod data_file;
@@ -29,21 +27,23 @@ mod values;
 mod words;
 
 use crate::client::Options;
+use crate::client::access::AccessFlags;
+use crate::client::route::{Route, Target};
 use crate::output::say_error;
 use failure::Failure;
 use shell::{Settings, Shell};
 use std::io::IsTerminal as _;
 use std::process::ExitCode;
 use std::time::Duration;
-use zebu_client::client::{ConnectString, Credential};
 
 /// Open a shell for a ZooKeeper server, or run a single command.
 #[derive(Debug, clap::Args)]
 #[command(after_help = after_help())]
 pub struct Args {
-    /// Comma-separated servers, with an optional chroot path.
-    #[arg(short, long, alias = "servers", value_name = "HOST:PORT,…/CHROOT", default_value = "localhost:2181")]
-    server: ConnectString,
+    /// Comma-separated servers with an optional chroot path, or a server's zoo.cfg or its directory [env: ZEBU_SERVER]
+    /// [default: /etc/zebu for its operator, otherwise localhost:2181]
+    #[arg(short, long, alias = "servers", value_name = "HOST:PORT,…|ZOO_CFG")]
+    server: Option<Target>,
     /// Session timeout in milliseconds. A command waits at most this long for a server.
     #[arg(long, value_name = "MS", default_value_t = 30_000, value_parser = clap::value_parser!(u32).range(1..))]
     timeout: u32,
@@ -53,11 +53,8 @@ pub struct Args {
     /// Wait for a session before the first command. Exit with an error if no session can be opened.
     #[arg(long, alias = "waitforconnection")]
     wait_for_connection: bool,
-    /// Authenticate before the first command, for example with digest:user:password. Can be repeated.
-    #[arg(long, value_name = "SCHEME:AUTH", value_parser = credential)]
-    auth: Vec<Credential>,
     #[command(flatten)]
-    access: access::AccessFlags,
+    access: AccessFlags,
     /// Print each result, event and error as one JSON object per line.
     #[arg(long)]
     json: bool,
@@ -76,18 +73,6 @@ fn after_help() -> String {
     )
 }
 
-/// Reads `scheme:auth`.
-pub fn credential(text: &str) -> Result<Credential, String> {
-    let (scheme, auth) = match text.split_once(':') {
-        Some((scheme, auth)) => (scheme, Some(bytes::Bytes::copy_from_slice(auth.as_bytes()))),
-        None => (text, None),
-    };
-    if scheme.is_empty() {
-        return Err("expected scheme:auth, for example digest:user:password".into());
-    }
-    Ok(Credential { scheme: scheme.into(), auth })
-}
-
 /// Runs the shell, the script or the command.
 pub fn run(args: Args) -> ExitCode {
     let runtime = match tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build() {
@@ -97,22 +82,15 @@ pub fn run(args: Args) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let access = args.access.tls().and_then(|tls| Ok((tls, args.access.sasl()?)));
-    let (tls, sasl) = match access {
-        Ok(access) => access,
+    let route = match Route::find(args.server.as_ref(), &args.access) {
+        Ok(route) => route,
         Err(error) => {
             say_error!("{error}");
-            return ExitCode::FAILURE;
+            return error.exit_code();
         }
     };
-    let options = Options {
-        to: args.server,
-        timeout: Duration::from_millis(args.timeout.into()),
-        read_only: args.read_only,
-        credentials: args.auth,
-        sasl,
-        tls,
-    };
+    let timeout = Duration::from_millis(args.timeout.into());
+    let options = Options { timeout, read_only: args.read_only, ..route.options() };
     let _guard = runtime.enter();
     let settings = Settings {
         json: args.json,
@@ -148,20 +126,4 @@ fn run_commands(shell: &mut Shell, command: &[String], runtime: &tokio::runtime:
 /// Whether the shell has a command of this name.
 pub fn has_command(name: &str) -> bool {
     table::find(name).is_some()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn credentials_are_split_at_the_first_colon() {
-        for (text, scheme, auth) in
-            [("digest:me:secret", "digest", Some(&b"me:secret"[..])), ("ip", "ip", None), ("x:", "x", Some(&b""[..]))]
-        {
-            let read = credential(text).unwrap();
-            assert_eq!((read.scheme.as_str(), read.auth.as_deref()), (scheme, auth), "{text}");
-        }
-        assert!(credential(":x").is_err() && credential("").is_err());
-    }
 }

@@ -3,14 +3,15 @@
 mod child;
 mod drive;
 
+use crate::client::access::AccessFlags;
+use crate::client::route::{Route, Target};
 use crate::client::{BAD_ARGUMENTS_NOTE, Options};
-use crate::cmd::cli::access::AccessFlags;
 use crate::output::{for_stdout, say_error, try_line};
 use child::Child;
 use drive::Drive;
 use std::process::ExitCode;
 use std::time::Duration;
-use zebu_client::client::{ClientState, ConnectString, Credential};
+use zebu_client::client::ClientState;
 use zebu_client::recipe::{Event, Kind, RecipeCommand, Spec, SpecError};
 use zebu_protocol::error::ZkError;
 use zebu_server::platform::signals::StopSignals;
@@ -30,9 +31,10 @@ pub struct Args {
     /// elements to add (queue), the log sources (assigner), or the number of clients (double-barrier).
     #[arg(value_name = "PATH", required = true, num_args = 1..)]
     words: Vec<String>,
-    /// Comma-separated servers, with an optional chroot path.
-    #[arg(short, long, alias = "servers", value_name = "HOST:PORT,…/CHROOT", default_value = "localhost:2181")]
-    server: ConnectString,
+    /// Comma-separated servers with an optional chroot path, or a server's zoo.cfg or its directory [env: ZEBU_SERVER]
+    /// [default: /etc/zebu for its operator, otherwise localhost:2181]
+    #[arg(short, long, alias = "servers", value_name = "HOST:PORT,…|ZOO_CFG")]
+    server: Option<Target>,
     /// Session timeout in milliseconds. It also limits the wait for the first connection.
     #[arg(long, value_name = "MS", default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..))]
     timeout: u32,
@@ -45,9 +47,6 @@ pub struct Args {
     /// Name of this client, visible to other clients [default: host name and process id]
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
-    /// Authenticate with these credentials, for example digest:user:password. The option can be repeated.
-    #[arg(long, value_name = "SCHEME:AUTH", value_parser = crate::cmd::cli::credential)]
-    auth: Vec<Credential>,
     #[command(flatten)]
     access: AccessFlags,
     /// The command to run, with its arguments.
@@ -101,7 +100,14 @@ fn spec(args: &Args) -> Result<Spec, SpecError> {
 
 /// Runs the recipe.
 pub fn run(args: Args) -> ExitCode {
-    let code = match prepare(&args) {
+    let route = match Route::find(args.server.as_ref(), &args.access) {
+        Ok(route) => route,
+        Err(error) => {
+            say_error!("{error}");
+            return error.exit_code();
+        }
+    };
+    let code = match prepare(&args, &route) {
         Ok((spec, options)) => {
             match tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build() {
                 Ok(runtime) => runtime.block_on(work(&args, spec, options)),
@@ -119,20 +125,12 @@ pub fn run(args: Args) -> ExitCode {
     }
 }
 
-fn prepare(args: &Args) -> Result<(Spec, Options), String> {
+fn prepare(args: &Args, route: &Route) -> Result<(Spec, Options), String> {
     let spec = spec(args).map_err(|error| match error {
         SpecError::UnknownRecipe(name) => format!("unknown recipe \"{name}\"; available: {RECIPES}"),
         other => other.to_string(),
     })?;
-    let options = Options {
-        to: args.server.clone(),
-        timeout: Duration::from_millis(args.timeout.into()),
-        read_only: false,
-        credentials: args.auth.clone(),
-        sasl: args.access.sasl().map_err(|error| error.to_string())?,
-        tls: args.access.tls().map_err(|error| error.to_string())?,
-    };
-    Ok((spec, options))
+    Ok((spec, Options { timeout: Duration::from_millis(args.timeout.into()), ..route.options() }))
 }
 
 /// The host name, or `zebu` if it is unknown.

@@ -3,14 +3,14 @@
 mod can_stop;
 mod ensemble;
 
-use crate::cmd::cli::access::TlsAccess;
+use crate::client::access::AccessFlags;
+use crate::client::route::{Route, Target};
 use crate::output::say_error;
 use can_stop::{CanStop, Inquiry, NamedServer};
 use ensemble::EnsembleStatus;
 use std::io::{self, Write as _};
 use std::process::ExitCode;
 use std::time::Duration;
-use zebu_client::client::{ConnectString, HostPort};
 use zebu_live::health::Answer;
 use zebu_server::platform::user;
 
@@ -18,12 +18,13 @@ use zebu_server::platform::user;
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub struct Args {
-    /// Client addresses of the servers, separated by commas. [default: localhost:2181]
-    #[arg(value_name = "HOST:PORT,…")]
-    servers: Option<ConnectString>,
+    /// Client addresses of the servers, separated by commas, or a server's zoo.cfg or its directory [env: ZEBU_SERVER]
+    /// [default: /etc/zebu for its operator, otherwise localhost:2181]
+    #[arg(value_name = "HOST:PORT,…|ZOO_CFG")]
+    servers: Option<Target>,
     /// The same, as an option.
-    #[arg(short, long, alias = "servers", value_name = "HOST:PORT,…", conflicts_with = "servers")]
-    server: Option<ConnectString>,
+    #[arg(short, long, alias = "servers", value_name = "HOST:PORT,…|ZOO_CFG", conflicts_with = "servers")]
+    server: Option<Target>,
     /// Refresh the status every SECONDS seconds (default: 2) until you press Ctrl-C.
     #[arg(long, value_name = "SECONDS", num_args = 0..=1, require_equals = true, default_missing_value = "2",
           value_parser = clap::value_parser!(u64).range(1..))]
@@ -51,7 +52,7 @@ pub struct Args {
     #[arg(long, value_name = "MS", default_value_t = 3_000, value_parser = clap::value_parser!(u64).range(1..))]
     timeout: u64,
     #[command(flatten)]
-    access: TlsAccess,
+    access: AccessFlags,
 }
 
 const AFTER_HELP: &str = "\
@@ -87,12 +88,11 @@ pub fn run(args: Args) -> ExitCode {
 
 /// Prints the status, once or repeatedly. Returns the answer that the exit code gives.
 fn execute(args: &Args) -> Result<Answer, String> {
-    let tls = args.access.tls()?;
     let given = args.server.as_ref().or(args.servers.as_ref());
-    let hosts =
-        given.map_or_else(|| vec![HostPort { host: "localhost".into(), port: 2181 }], |given| given.hosts.clone());
+    let route = Route::find(given, &args.access).map_err(|error| error.to_string())?;
+    let (hosts, tls) = (route.servers.hosts, route.tls);
     let limit = Duration::from_millis(args.timeout);
-    let inquiry = Inquiry { tls, limit, probes: args.probe, has_addresses: given.is_some() };
+    let inquiry = Inquiry { tls, limit, probes: args.probe, has_addresses: !route.is_default };
 
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| format!("can't start the async runtime: {error}"))?;

@@ -16,7 +16,7 @@ pub enum ClientConfigError {
     NotAFlag(&'static str),
     #[error("zookeeper.ssl.trustStore.location must be set when zookeeper.client.secure=true")]
     NoTrustStore,
-    #[error("{0} is not supported by zebu cli; remove the line")]
+    #[error("{0} is not supported by this client; remove the line")]
     Unsupported(String),
 }
 

@@ -1,0 +1,117 @@
+//! A login, in the forms for a session and for an AdminServer.
+
+use axum::http::HeaderValue;
+use bytes::Bytes;
+use std::path::{Path, PathBuf};
+use zebu_client::client::{Credential, SaslUser};
+use zebu_protocol::config::Secret;
+use zebu_server::config_file::read_text;
+use zebu_server::support::files::FileError;
+
+/// Why a file gives no login.
+#[derive(Debug, thiserror::Error)]
+pub enum AuthFileError {
+    #[error(transparent)]
+    File(#[from] FileError),
+    #[error("{}: expected one line with scheme:auth in UTF-8, for example digest:user:password", .0.display())]
+    Content(PathBuf),
+}
+
+/// Why a login can't be sent to an AdminServer.
+#[derive(Debug, thiserror::Error)]
+pub enum HeaderError {
+    #[error("the AdminServer takes only one login; give one of --auth, --auth-file, --jaas and --sasl-user")]
+    Several,
+    #[error("line breaks and other control characters are not allowed in a login for the AdminServer")]
+    ControlCharacter,
+}
+
+/// What a client logs in with, besides its address and its certificate.
+#[derive(Debug, Default)]
+pub struct Login {
+    pub credentials: Vec<Credential>,
+    pub sasl: Option<SaslUser>,
+}
+
+impl Login {
+    /// Reads a file with one line `scheme:auth`.
+    pub fn read(file: &Path) -> Result<Login, AuthFileError> {
+        let text = read_text(file).map_err(FileError::new("can't read", file))?;
+        Login::of_line(text.trim()).ok_or_else(|| AuthFileError::Content(file.into()))
+    }
+
+    fn of_line(line: &str) -> Option<Login> {
+        if line.contains(|c: char| c == char::REPLACEMENT_CHARACTER || (c.is_control() && c != '\t')) {
+            return None;
+        }
+
+        // In the header `Authorization`, a space follows the scheme.
+        let line = line.replacen([':', ' '], ":", 1);
+        if let Some(login) = line.strip_prefix("sasl:") {
+            let (user, password) = login.split_once(':')?;
+            let sasl = SaslUser { user: user.into(), password: Secret::new(password) };
+            return Some(Login { credentials: Vec::new(), sasl: Some(sasl) });
+        }
+        Some(Login { credentials: vec![credential(&line).ok()?], sasl: None })
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.credentials.is_empty() && self.sasl.is_none()
+    }
+}
+
+/// Reads `scheme:auth`.
+pub fn credential(text: &str) -> Result<Credential, &'static str> {
+    let (scheme, auth) = match text.split_once(':') {
+        Some((scheme, auth)) => (scheme, Some(Bytes::copy_from_slice(auth.as_bytes()))),
+        None => (text, None),
+    };
+    if scheme.is_empty() {
+        return Err("expected scheme:auth, for example digest:user:password");
+    }
+    Ok(Credential { scheme: scheme.into(), auth })
+}
+
+/// The header `Authorization` for an AdminServer. Without a login, the client is known by its address.
+pub fn authorization(credentials: &[Credential], sasl: Option<&SaslUser>) -> Result<HeaderValue, HeaderError> {
+    let bytes = match (credentials, sasl) {
+        ([], None) => b"ip".to_vec(),
+        ([], Some(SaslUser { user, password })) => format!("sasl {user}:{}", password.reveal()).into_bytes(),
+        ([Credential { scheme, auth: None }], None) => scheme.clone().into_bytes(),
+        ([Credential { scheme, auth: Some(auth) }], None) => [scheme.as_bytes(), b" ", auth].concat(),
+        _ => return Err(HeaderError::Several),
+    };
+    let mut header = HeaderValue::from_bytes(&bytes).map_err(|_| HeaderError::ControlCharacter)?;
+    header.set_sensitive(true);
+    Ok(header)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn credentials_are_split_at_the_first_colon() {
+        for (text, scheme, auth) in
+            [("digest:me:secret", "digest", Some(&b"me:secret"[..])), ("ip", "ip", None), ("x:", "x", Some(&b""[..]))]
+        {
+            let read = credential(text).unwrap();
+            assert_eq!((read.scheme.as_str(), read.auth.as_deref()), (scheme, auth), "{text}");
+        }
+        assert!(credential(":x").is_err() && credential("").is_err());
+    }
+
+    #[test]
+    fn the_line_of_a_file_becomes_a_header() {
+        for (line, header) in [
+            ("digest:me:a b:c", "digest me:a b:c"),
+            ("digest me:secret", "digest me:secret"),
+            ("sasl:me:secret", "sasl me:secret"),
+            ("x509", "x509"),
+        ] {
+            let login = Login::of_line(line).unwrap();
+            assert_eq!(authorization(&login.credentials, login.sasl.as_ref()).unwrap(), header);
+        }
+        assert!(["", "digest:a:b\ndigest:c:d", "sasl:me"].iter().all(|line| Login::of_line(line).is_none()));
+    }
+}

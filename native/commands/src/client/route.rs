@@ -1,0 +1,212 @@
+//! Where a command finds its servers, and how it logs in there.
+
+use super::access::{self, Access, AccessError, AccessFlags};
+use super::login::{self, AuthFileError, HeaderError, Login};
+use super::own_server::{self, StoresError};
+use super::status::Options;
+use crate::output::say_error;
+use axum::http::HeaderValue;
+use std::fs::File;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::time::Duration;
+use zebu_client::client::{ConnectString, Credential, HostError, HostPort, SaslUser};
+use zebu_server::config_file::{ConfigError, Endpoints, JavaArgs, ZooCfg};
+use zebu_server::tls::{ClientTls, ClientTlsCfg, TlsError};
+
+pub use super::target::Target;
+
+/// The directory of the server's configuration in packages.
+pub const DEFAULT_DIR: &str = "/etc/zebu";
+
+/// The file beside `zoo.cfg` with the operator's login.
+pub const OPERATOR_LOGIN: &str = "operator.login";
+
+/// Why a command doesn't know how to reach its servers.
+#[derive(Debug, thiserror::Error)]
+pub enum RouteError {
+    #[error(transparent)]
+    Access(#[from] AccessError),
+    #[error("ZEBU_SERVER: {0}")]
+    Variable(HostError),
+    #[error("{0}; give a server's zoo.cfg, its directory, or an address such as zk1:2181")]
+    Config(#[from] ConfigError),
+    #[error("{} has no fixed client port{}; give the server's address instead", .0.display(), .1)]
+    NoPort(PathBuf, &'static str),
+    #[error("{}: {}", .0.display(), .1)]
+    Stores(PathBuf, StoresError),
+    #[error(transparent)]
+    Tls(#[from] TlsError),
+    #[error(transparent)]
+    OperatorLogin(#[from] AuthFileError),
+}
+
+impl RouteError {
+    /// 2 for a mistake in the command line, as for those that clap finds, and otherwise 1.
+    pub fn exit_code(&self) -> ExitCode {
+        let is_usage = matches!(self, RouteError::Access(AccessError::Incomplete(_)));
+        if is_usage { ExitCode::from(2) } else { ExitCode::FAILURE }
+    }
+}
+
+/// Whose login a route has.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Who {
+    /// There is neither a login nor a certificate of the user.
+    Anonymous,
+    /// The options or variables give a login or a certificate.
+    Given,
+    /// The operator, with the login in this file.
+    Operator(PathBuf),
+    /// Anonymous, because this user may not read this file with the operator's login.
+    NotOperator(PathBuf),
+}
+
+/// The servers of a command, and what it needs to talk to them.
+#[derive(Debug)]
+pub struct Route {
+    /// The given addresses, or the server of a `zoo.cfg` and then the other members.
+    pub servers: ConnectString,
+    /// Whether nothing named a server, so that `servers` is `localhost:2181`.
+    pub is_default: bool,
+    /// What the `zoo.cfg` tells every user, if the route comes from one.
+    pub endpoints: Option<Box<Endpoints>>,
+    pub tls: Option<ClientTls>,
+    pub credentials: Vec<Credential>,
+    pub sasl: Option<SaslUser>,
+    pub who: Who,
+}
+
+impl Route {
+    /// The route to `target`, or else to `ZEBU_SERVER`, to the server that `zebu init` has set up on this host, or to
+    /// `localhost:2181`.
+    ///
+    /// # Errors
+    /// An option or a file can't be used.
+    pub fn find(target: Option<&Target>, flags: &AccessFlags) -> Result<Route, RouteError> {
+        let target = match target {
+            Some(target) => Some(target.clone()),
+            None => default_target()?,
+        };
+        let access = flags.read()?;
+        match target {
+            Some(Target::Addresses(servers)) => Route::to_addresses(servers, access),
+            Some(Target::Config(path)) => Route::to_server(Endpoints::read(&path)?, access),
+            None => Route::to_localhost(access),
+        }
+    }
+
+    /// The route to `localhost:2181`.
+    pub fn to_localhost(access: Access) -> Result<Route, RouteError> {
+        let hosts = vec![HostPort { host: "localhost".into(), port: 2181 }];
+        let route = Route::to_addresses(ConnectString { hosts, chroot: Default::default() }, access)?;
+        Ok(Route { is_default: true, ..route })
+    }
+
+    /// The route to exactly these addresses. They never get the operator's login.
+    pub fn to_addresses(servers: ConnectString, access: Access) -> Result<Route, RouteError> {
+        let tls = given_tls(&access)?;
+        let who = if access.login.is_empty() && access.identity.is_none() { Who::Anonymous } else { Who::Given };
+        let Login { credentials, sasl } = access.login;
+        Ok(Route { servers, is_default: false, endpoints: None, tls, credentials, sasl, who })
+    }
+
+    fn to_server(endpoints: Endpoints, access: Access) -> Result<Route, RouteError> {
+        let wants_tls = access.ca.is_some() || access.identity.is_some() || endpoints.enforces_certificates;
+        let has_only_tls = endpoints.plain.is_none() && endpoints.secure.is_some();
+        let uses_tls = wants_tls || has_only_tls;
+        let endpoint = if uses_tls { &endpoints.secure } else { &endpoints.plain };
+
+        let own = endpoint.as_ref().map(|endpoint| own_server::address(&endpoints, endpoint));
+        let hosts = own_server::with_members(&endpoints, own, uses_tls);
+        let Some(first) = hosts.first() else {
+            return Err(RouteError::NoPort(endpoints.file, if uses_tls { " for TLS" } else { "" }));
+        };
+
+        let mut tls = None;
+        if uses_tls {
+            let loaded = own_server::tls(&endpoints.stores, &first.host, &access);
+            tls = Some(checked(loaded.map_err(|error| RouteError::Stores(endpoints.file.clone(), error))?));
+        }
+        let (who, Login { credentials, sasl }) = login_at(&endpoints, access)?;
+        let servers = ConnectString { hosts, chroot: Default::default() };
+        Ok(Route { servers, is_default: false, endpoints: Some(endpoints.into()), tls, credentials, sasl, who })
+    }
+
+    /// All settings of the route's `zoo.cfg`; `None` if the route doesn't come from one.
+    ///
+    /// # Errors
+    /// A server would not start with the file, or this user may not read its secrets or its data directory.
+    pub fn config(&self) -> Result<Option<ZooCfg>, ConfigError> {
+        let Some(endpoints) = &self.endpoints else { return Ok(None) };
+        ZooCfg::review(&endpoints.file, &JavaArgs::default())?.result.map(Some)
+    }
+
+    /// The settings for a session at one of the servers.
+    pub fn options(&self) -> Options {
+        Options {
+            to: self.servers.clone(),
+            timeout: Duration::from_secs(10),
+            read_only: false,
+            credentials: self.credentials.clone(),
+            sasl: self.sasl.clone(),
+            tls: self.tls.clone(),
+        }
+    }
+
+    /// The header `Authorization` for an AdminServer.
+    pub fn authorization(&self) -> Result<HeaderValue, HeaderError> {
+        login::authorization(&self.credentials, self.sasl.as_ref())
+    }
+}
+
+/// What a command without `--server` talks to; `None` if that is its own default address.
+pub fn default_target() -> Result<Option<Target>, RouteError> {
+    if let Some(text) = access::variable("ZEBU_SERVER") {
+        return text.parse().map(Some).map_err(RouteError::Variable);
+    }
+
+    // Only `zebu init` writes this file, so the configuration is not the package's sample.
+    let is_operator = File::open(Path::new(DEFAULT_DIR).join(OPERATOR_LOGIN)).is_ok();
+    Ok(if is_operator { Some(Target::Config(DEFAULT_DIR.into())) } else { None })
+}
+
+/// TLS as the options ask for it.
+pub fn given_tls(access: &Access) -> Result<Option<ClientTls>, RouteError> {
+    let Some(ca) = access.ca.clone() else {
+        if access.identity.is_some() || !access.check_names {
+            let why = "--cert and --insecure-no-hostname need --ca (or ZEBU_CA), or a server's zoo.cfg after -s";
+            return Err(AccessError::Incomplete(why).into());
+        }
+        return Ok(None);
+    };
+    let cfg = ClientTlsCfg { ca, identity: access.identity.clone(), check_names: access.check_names };
+    Ok(Some(checked(ClientTls::new(&cfg)?)))
+}
+
+/// Warns if servers will refuse the certificate.
+fn checked(tls: ClientTls) -> ClientTls {
+    if let Some(problem) = tls.problem() {
+        say_error!("zebu: warning: {}", problem.text);
+    }
+    tls
+}
+
+/// The user's own login, or else the operator's.
+pub fn login_at(endpoints: &Endpoints, access: Access) -> Result<(Who, Login), RouteError> {
+    if !access.login.is_empty() || access.identity.is_some() {
+        return Ok((Who::Given, access.login));
+    }
+
+    let file = endpoints.file.with_file_name(OPERATOR_LOGIN);
+    match File::open(&file).map_err(|error| error.kind()) {
+        Err(ErrorKind::NotFound) => Ok((Who::Anonymous, Login::default())),
+        Err(ErrorKind::PermissionDenied) => Ok((Who::NotOperator(file), Login::default())),
+        // Reading reports other errors.
+        Ok(_) | Err(_) => {
+            let login = Login::read(&file)?;
+            Ok((Who::Operator(file), login))
+        }
+    }
+}
