@@ -15,6 +15,7 @@ pub mod client;
 pub mod health;
 pub mod incidents;
 pub mod locks;
+pub mod members;
 pub mod standing;
 pub mod unknown;
 pub mod znodes;

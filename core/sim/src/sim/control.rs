@@ -17,6 +17,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use zebu_client::client::Credential;
 use zebu_protocol::collections::BTreeSet;
+use zebu_protocol::config::Ensemble;
 use zebu_protocol::edition::Edition;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::rng::Rng;
@@ -130,6 +131,13 @@ impl World {
     #[doc(hidden)]
     pub fn install_edition(&mut self, server: ServerId, edition: Edition) {
         self.cluster.servers.install_edition(server, edition);
+    }
+
+    /// The operator asks for these members, through a running server. Unlike a command, this can give them weights.
+    #[doc(hidden)]
+    pub fn request_members(&mut self, server: ServerId, members: &Ensemble) {
+        let Cluster { clients, cx, net, servers, .. } = &mut self.cluster;
+        clients.request_members(cx, net, &servers.processes, server, members);
     }
 
     /// Compares the reference model's tree with that of each server that has applied everything committed.

@@ -3,7 +3,7 @@
 
 use crate::sim::CommandError;
 use crate::sim::clients::{ClientDriver, Clients};
-use crate::sim::command::{ClientId, MemberList, OPERATOR};
+use crate::sim::command::{ClientId, OPERATOR};
 use crate::sim::context::Context;
 use crate::sim::net::Net;
 use crate::sim::process::Processes;
@@ -13,7 +13,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use bytes::Bytes;
 use zebu_client::client::Credential;
-use zebu_protocol::config::MemberKind;
+use zebu_protocol::config::{Ensemble, MemberKind};
 use zebu_protocol::id::ServerId;
 use zebu_protocol::wire::client::Request;
 
@@ -45,12 +45,12 @@ impl Clients {
         net: &mut Net,
         processes: &Processes,
         server: ServerId,
-        list: &MemberList,
+        members: &Ensemble,
     ) {
         if self.is_over(OPERATOR) {
             self.connect(cx, net, OPERATOR, server);
         }
-        let members = list.ensemble(&cx.options.spec).lines().trim_end().replace('\n', ",");
+        let members = members.lines().trim_end().replace('\n', ",");
         self.driver(cx, net, processes, OPERATOR).ask_for_members(members);
     }
 }

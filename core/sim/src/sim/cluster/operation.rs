@@ -89,7 +89,8 @@ impl Cluster {
                 process.configure(Setup::Standalone, alone.ensemble(&self.cx.options.spec));
             }
             Operation::Reconfig(list) => {
-                self.clients.request_members(&mut self.cx, &mut self.net, &self.servers.processes, server, list)
+                let members = list.ensemble(&self.cx.options.spec);
+                self.clients.request_members(&mut self.cx, &mut self.net, &self.servers.processes, server, &members)
             }
             Operation::ForeignDirectory { epoch, writes } => {
                 return Some(FollowUp::ForeignDirectory { index, epoch: *epoch, writes: *writes });
