@@ -2,6 +2,7 @@
 //! configuration file, whose name ends in the version. `zoo.cfg` has the name of the current one. A proposed
 //! configuration is in another file next to it.
 
+use super::edit::logical_lines;
 use super::error::ConfigError;
 use super::keys::{Keys, one_host};
 use super::members::ServerLine;
@@ -199,24 +200,6 @@ fn is_replaced(key: &str, own: Option<&ServerLine>) -> bool {
     } else {
         false
     }
-}
-
-/// The logical lines of a properties file, each with its continuation lines.
-pub(super) fn logical_lines(text: &[u8]) -> Vec<Vec<u8>> {
-    let mut all: Vec<Vec<u8>> = Vec::new();
-    let mut continues = false;
-    for line in text.strip_suffix(b"\n").unwrap_or(text).split(|b| *b == b'\n') {
-        let is_comment = !continues && matches!(line.trim_ascii_start(), [b'#' | b'!', ..]);
-        let whole = [line, b"\n"].concat();
-        match all.last_mut() {
-            Some(last) if continues => last.extend(whole),
-            _ => all.push(whole),
-        }
-
-        let final_backslashes = line.iter().rev().take_while(|b| **b == b'\\').count();
-        continues = !is_comment && final_backslashes % 2 == 1;
-    }
-    all
 }
 
 /// The addresses of all members.

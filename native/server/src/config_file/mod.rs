@@ -7,6 +7,7 @@
 
 mod apache_keys;
 mod data_dirs;
+mod edit;
 mod endpoints;
 mod https;
 mod identity;
@@ -48,9 +49,10 @@ pub mod words;
 mod zoo_cfg;
 
 pub use data_dirs::DataDirs;
+pub use edit::{ConfigText, escape};
 pub use endpoints::{Endpoint, Endpoints, Stores};
 pub use error::ConfigError;
-pub use jaas::{login, users_in};
+pub use jaas::{login, path as jaas_path, users_in};
 pub use java::{JavaArgs, JavaSettings};
 pub use kerberos::KerberosCfg;
 pub use limits::{ClientLimits, TokenRules};
