@@ -1,14 +1,14 @@
 //! `cargo xtask package`: builds an archive and a Debian package for this machine's architecture.
 //!
-//! Both contain the same files. They come from `packaging/` and from the program itself, which writes its manual pages,
-//! completions and sample configuration.
+//! Both contain the same files. They come from `packaging/` and from the program itself, which writes its manual pages
+//! and completions.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 use std::{fs, io};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 
 use crate::count::Count;
 use crate::progress::ProgressLine;
@@ -17,9 +17,6 @@ use crate::workspace::{self, empty, read_text, root, target, walk};
 use crate::{crates, lab, pgo, program, run, setup, third_party};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
-
-/// The data directory of an installed server.
-const DATA_DIR: &str = "/var/lib/zebu";
 
 /// The folder for the alert rules and the dashboard, below `/usr`.
 const MONITORING: &str = "share/zebu/monitoring";
@@ -162,9 +159,7 @@ impl Files {
             .into_iter()
             .map(|(shell, path)| Ok((shell, path, say(&["completions", shell])?)))
             .collect::<Result<_>>()?;
-        let data = scratch.join("server");
-        say(&["init", &data.to_string_lossy()])?;
-        let config = installed_config(&read_text(&data.join("zoo.cfg"))?)?;
+        let config = read_text(&root().join("packaging/zoo.cfg"))?;
         let version = version(progress)?;
         let third_party = third_party::licences(progress)?;
         Ok(Self { zebu, version, config, manual, completions, third_party })
@@ -179,19 +174,6 @@ fn version(progress: &ProgressLine) -> Result<String> {
     let version = env!("CARGO_PKG_VERSION");
     // An archive of the source has no history.
     Ok(if commit.status.success() { format!("{version}+{}", commit.output.trim()) } else { version.to_owned() })
-}
-
-/// The configuration that `zebu init` has written, with the data directory of an installed server.
-fn installed_config(written: &str) -> Result<String> {
-    let mut found = false;
-    // A secret in a package would be known to everybody.
-    let lines = written.lines().filter(|line| !line.starts_with("sessionSecretFile=")).map(|line| {
-        let is_data_dir = line.starts_with("dataDir=");
-        found |= is_data_dir;
-        if is_data_dir { format!("dataDir={DATA_DIR}\n") } else { format!("{line}\n") }
-    });
-    let config = lines.collect();
-    if found { Ok(config) } else { bail!("the configuration of `zebu init` has no line that starts with dataDir=") }
 }
 
 /// An archive for any Linux with a recent C library.
@@ -309,13 +291,6 @@ fn set_mode(_: &Path, _: u32) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn the_configuration_uses_the_installed_data_directory() {
-        let config = installed_config("# Data.\ndataDir=/tmp/x/data\nsessionSecretFile=/s\nclientPort=2181\n").unwrap();
-        assert_eq!(config, "# Data.\ndataDir=/var/lib/zebu\nclientPort=2181\n");
-        assert!(installed_config("clientPort=2181\n").is_err());
-    }
 
     #[test]
     fn the_newest_symbol_decides_which_c_library_is_needed() {

@@ -9,6 +9,7 @@ mod lab;
 mod missing_command;
 mod output;
 mod program;
+mod setup;
 
 use std::process::ExitCode;
 
@@ -47,8 +48,10 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Write the configuration of a new server.
-    Init(cmd::init::Args),
+    /// Set up a new server: its configuration, the operator's login, and with --secure its certificates.
+    Init(Box<cmd::init::Args>),
+    /// Show, renew and issue certificates.
+    Cert(cmd::cert::Args),
     /// Run a server, standalone or as a member of an ensemble.
     Serve(cmd::serve::Args),
     /// Check whether the configuration of an Apache ZooKeeper server works with Zebu.
@@ -130,7 +133,8 @@ fn run(build: Build) -> ExitCode {
     }
 
     match cli.command {
-        Command::Init(args) => cmd::init::run(args),
+        Command::Init(args) => cmd::init::run(&args),
+        Command::Cert(args) => cmd::cert::run(&args),
         Command::Serve(args) => cmd::serve::run(args, cli.log.as_deref()),
         Command::Migrate(args) => cmd::migrate::run(args),
         Command::Demo(args) => cmd::demo::run(args, build.lab, cli.log),

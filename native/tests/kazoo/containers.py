@@ -17,7 +17,6 @@ import tempfile
 import unittest
 from collections.abc import Iterable, Iterator
 
-from command_line import zebu
 from ensemble import PATIENCE, wait_for
 from machines import Machine, Machines
 
@@ -73,10 +72,9 @@ class Image:
         (self.context / "bin").mkdir()
         (self.context / "bin/zebu").symlink_to(os.path.abspath(os.environ["ZEBU"]))
 
-        zebu("init", self.context / "etc").check_returncode()
         config = self.context / "etc/zoo.cfg"
-        text = re.sub("(?m)^sessionSecretFile=.*", "", config.read_text())
-        config.write_text(re.sub("(?m)^dataDir=.*", "dataDir=/var/lib/zebu", text))
+        config.parent.mkdir()
+        shutil.copy(PACKAGING / "zoo.cfg", config)
         config.chmod(0o644)
 
     def write_base(self) -> None:

@@ -3,6 +3,7 @@
 pub mod backup;
 #[cfg(feature = "tools")]
 pub mod bench;
+pub mod cert;
 pub mod cli;
 pub mod demo;
 pub mod disk;

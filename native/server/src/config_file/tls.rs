@@ -65,6 +65,11 @@ pub struct Store {
 }
 
 impl Store {
+    /// A file that needs no password.
+    pub fn without_password(file: &Path) -> Store {
+        Store { file: file.into(), password: None, password_file: None }
+    }
+
     /// The password. Its file is read each time, since it may be renewed together with the store.
     ///
     /// # Errors

@@ -42,7 +42,7 @@ impl FileError {
     }
 
     /// Whether this user lacks a permission.
-    pub(crate) fn is_denied(&self) -> bool {
+    pub fn is_denied(&self) -> bool {
         self.error.kind() == io::ErrorKind::PermissionDenied
     }
 

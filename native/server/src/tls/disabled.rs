@@ -2,10 +2,12 @@
 
 use super::client_cfg::{ClientTlsCfg, OwnServer};
 use super::error::TlsError;
+use super::issued::{CertifiedKey, Holder};
 use super::status::{Expiry, Problem, Usage};
 use crate::config_file::{Store, TlsCfg};
 use bytes::BytesMut;
 use std::io;
+use std::path::Path;
 use tokio::net::TcpStream;
 
 /// Would be a connection after its handshake.
@@ -88,5 +90,42 @@ impl TlsCodec {
 
     pub fn decrypt(&mut self, _: &[u8], _: &mut BytesMut) -> io::Result<()> {
         match *self {}
+    }
+}
+
+/// Would sign certificates.
+#[derive(Debug)]
+pub enum Authority {}
+
+impl Authority {
+    pub fn create() -> Result<(Authority, CertifiedKey), TlsError> {
+        Err(TlsError::Disabled)
+    }
+
+    pub fn load(_: &Path, _: &Path) -> Result<Authority, TlsError> {
+        Err(TlsError::Disabled)
+    }
+
+    pub fn issue(&self, _: &str, _: Holder<'_>, _: u16) -> Result<CertifiedKey, TlsError> {
+        match *self {}
+    }
+}
+
+/// Would read stores.
+pub mod inspect {
+    use crate::config_file::Store;
+    use crate::tls::error::TlsError;
+    use crate::tls::issued::{CertifiedKey, Summary};
+
+    pub fn own_certificate(_: &Store) -> Result<Summary, TlsError> {
+        Err(TlsError::Disabled)
+    }
+
+    pub fn trusted_certificates(_: &Store) -> Result<Vec<Summary>, TlsError> {
+        Err(TlsError::Disabled)
+    }
+
+    pub fn as_pem(_: &Store, _: &Store) -> Result<CertifiedKey, TlsError> {
+        Err(TlsError::Disabled)
     }
 }

@@ -22,6 +22,9 @@ pub enum TlsError {
     /// A password file can't be read.
     #[error(transparent)]
     Password(#[from] ConfigError),
+    /// A certificate can't be made.
+    #[error("can't make a certificate: {0}")]
+    Issue(String),
     /// The system has no thread left.
     #[error("can't start the thread that reloads certificates: {0}")]
     Thread(io::Error),

@@ -1,6 +1,8 @@
 //! TLS for the ports of a server, and for clients.
 
 #[cfg(feature = "tls")]
+mod authority;
+#[cfg(feature = "tls")]
 mod certificate;
 #[cfg(feature = "tls")]
 mod client;
@@ -18,6 +20,9 @@ mod explain;
 mod host_check;
 #[cfg(feature = "tls")]
 mod identity;
+#[cfg(feature = "tls")]
+pub mod inspect;
+mod issued;
 #[cfg(feature = "tls")]
 mod key_limit;
 #[cfg(feature = "tls")]
@@ -42,13 +47,15 @@ mod trust;
 
 pub use client_cfg::{ClientTlsCfg, OwnServer};
 #[cfg(not(feature = "tls"))]
-pub use disabled::{ClientTls, Tls, TlsCodec, TlsStream, explain, record_per_packet};
+pub use disabled::{Authority, ClientTls, Tls, TlsCodec, TlsStream, explain, inspect, record_per_packet};
 pub use error::TlsError;
+pub use issued::{CertifiedKey, Holder, Summary};
 pub use ports::PortTls;
 pub use record::{first_byte, is_handshake, is_record};
 pub use status::{Expiry, Problem, Severity, Usage};
 #[cfg(feature = "tls")]
 pub use {
+    authority::Authority,
     client::ClientTls,
     codec::TlsCodec,
     endpoint::{Tls, TlsStream},

@@ -33,6 +33,15 @@ impl PortTls {
         settings(cfg).into_iter().flatten().map(|(cfg, usage)| Tls::check(cfg, usage))
     }
 
+    /// Like [`PortTls::check`], and a standalone server's certificate must also do for the ports between servers. The
+    /// commands connect with the same trust store, and the server may become a member.
+    pub fn check_strictly(cfg: &ZooCfg) -> impl Iterator<Item = Result<Vec<Problem>, TlsError>> {
+        let unused = if cfg.standalone { cfg.quorum_security.tls.as_ref() } else { None };
+        // Its future name is unknown, and this one fits every certificate.
+        let as_member = unused.map(|tls| Tls::check(tls, Usage::Member { host: "0.0.0.0".into() }));
+        PortTls::check(cfg).chain(as_member)
+    }
+
     /// When the files in use expire, by the name of their port.
     pub fn expiries(&self) -> impl Iterator<Item = (&'static str, Expiry)> {
         [("client", &self.client), ("quorum", &self.quorum), ("admin", &self.admin), ("metrics", &self.metrics)]

@@ -16,7 +16,7 @@ use zebu_client::client::HostPort;
 use zebu_protocol::id::ServerId;
 
 use crate::client::time_limit::timeout;
-use crate::cmd::init::escape;
+use zebu_server::config_file::escape;
 
 /// Free space that each server needs for its log and snapshots.
 const MIB_FOR_EACH_SERVER: u64 = 128;

@@ -1,0 +1,87 @@
+//! Tells the operator what to do after `zebu init`.
+
+use super::own_member::OwnMember;
+use super::place::Place;
+use super::plan::Plan;
+use crate::client::route::DEFAULT_DIR;
+use crate::setup::names;
+use std::path::Path;
+use zebu_protocol::config::MemberKind;
+use zebu_server::platform::user::shell_word;
+
+/// The directories of the package. Its service uses them, and the commands find them without an option.
+const PACKAGE: (&str, &str) = (DEFAULT_DIR, "/var/lib/zebu");
+
+pub fn lines(plan: &Plan, place: &Place) -> Vec<String> {
+    let mut lines = remarks(plan, place);
+    let config = word(&place.dir.join(names::CONFIG));
+    let is_package = (place.dir.as_path(), place.data_dir.as_path()) == (Path::new(PACKAGE.0), Path::new(PACKAGE.1));
+    let server = if is_package { String::new() } else { format!(" -s {config}") };
+
+    if let Some(own) = &plan.own
+        && plan.setup.files.contains_key(names::JOIN_FILE)
+    {
+        lines.extend(for_the_others(own, plan, place));
+    }
+    if is_package {
+        lines.push("Start the server:  systemctl enable --now zebu".into());
+    } else {
+        lines.push(format!("Start the server:  zebu serve {config}"));
+    }
+    lines.push(format!("Check the status:  zebu status{server} --wait"));
+
+    if let Some(own) = &plan.own
+        && !plan.is_founder()
+        && own.line.kind == MemberKind::Observer
+    {
+        lines.push(format!("Give it a vote:    zebu member promote {}{server}", own.id));
+    }
+    if plan.setup.files.contains_key(names::AUTHORITY_KEY) && plan.is_founder() {
+        lines.push(format!("Admit a client:    zebu cert issue NAME{server}"));
+    }
+    lines
+}
+
+fn remarks(plan: &Plan, place: &Place) -> Vec<String> {
+    let mut lines = Vec::new();
+    if place.has_data {
+        lines.push(format!("The server keeps the data in {}.", place.data_dir.display()));
+    }
+    if plan.is_founder() && !plan.setup.has_tls() {
+        let secret =
+            if plan.setup.settings.get("sessionSecretFile").is_none() { " It has no session secret." } else { "" };
+        lines.push(format!("This server has no encryption, and admits clients without a login; see --secure.{secret}"));
+    }
+
+    let voters = plan.own.as_ref().map_or(1, OwnMember::voters);
+    if plan.is_founder() && voters.is_multiple_of(2) {
+        lines.push(format!(
+            "An ensemble of {voters} voters tolerates only as many failures as an ensemble of {}. Use an odd number of \
+             voters.",
+            voters.saturating_sub(1)
+        ));
+    }
+    lines
+}
+
+fn for_the_others(own: &OwnMember, plan: &Plan, place: &Place) -> Vec<String> {
+    let file = place.dir.join(names::JOIN_FILE);
+    let needs_certificate = plan.setup.has_tls() && !plan.setup.files.contains_key(names::AUTHORITY_KEY);
+    let certificate = if needs_certificate { " --cert FILE --key FILE" } else { "" };
+
+    let mut lines =
+        vec![format!("Copy {} to the other servers. It has the ensemble's secrets. Then run:", file.display())];
+    for (id, line) in &own.others {
+        let command = if line.host == own.line.host {
+            format!("zebu init DIR --join {} --id {id} --client-port PORT --admin-port PORT", word(&file))
+        } else {
+            format!("zebu init {} --join {} --id {id}", word(&place.dir), names::JOIN_FILE)
+        };
+        lines.push(format!("  on {}:  {command}{certificate}", line.host));
+    }
+    lines
+}
+
+fn word(path: &Path) -> String {
+    shell_word(&path.display().to_string())
+}

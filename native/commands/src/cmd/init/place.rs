@@ -1,0 +1,131 @@
+//! The directories of the server, and what they have already.
+
+use super::args::Args;
+use super::error::InitError;
+use crate::setup::names;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+use zebu_server::config_file::ConfigText;
+use zebu_server::store::dir::Folders;
+use zebu_server::support::files::{self, FileError};
+
+/// The name of `zoo.cfg` until all other files are written.
+pub const UNFINISHED: &str = "zoo.cfg.unfinished";
+
+/// The entries of the `zoo.cfg` that the packages install.
+const SAMPLE: [(&str, &str); 11] = [
+    ("dataDir", "/var/lib/zebu"),
+    ("clientPort", "2181"),
+    ("maxClientCnxns", "60"),
+    ("tickTime", "2000"),
+    ("initLimit", "10"),
+    ("syncLimit", "5"),
+    ("autopurge.purgeInterval", "1"),
+    ("autopurge.snapRetainCount", "3"),
+    ("4lw.commands.whitelist", "srvr,mntr,ruok"),
+    ("admin.serverPort", "8080"),
+    ("admin.checkEveryAcl", "true"),
+];
+
+/// Where the files of a server go. All paths are absolute.
+pub struct Place {
+    pub dir: PathBuf,
+    pub data_dir: PathBuf,
+    pub log_dir: Option<PathBuf>,
+    pub before: Before,
+    pub has_data: bool,
+}
+
+/// The configuration that the directory had.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Before {
+    Nothing,
+    /// That of the package, unchanged.
+    Sample,
+    /// One that the user wants to replace, or the files of an interrupted `zebu init`.
+    Unwanted,
+}
+
+impl Place {
+    /// Finds the directories, and checks that a new server may use them.
+    pub fn find(args: &Args) -> Result<Place, InitError> {
+        let dir = absolute(&args.dir)?;
+        let (before, old) = old_config(&dir, args.replace)?;
+        let choose = |given: &Option<PathBuf>, key: &str| {
+            let old = old.as_ref().and_then(|old| old.get(key)).map(Path::new);
+            given.as_deref().or(old).map(absolute).transpose()
+        };
+        let data_dir = choose(&args.data_dir, "dataDir")?.unwrap_or_else(|| dir.join("data"));
+        let log_dir = choose(&args.log_dir, "dataLogDir")?;
+
+        let folders = Folders::of(&data_dir, log_dir.as_ref().unwrap_or(&data_dir));
+        if folders.in_use() {
+            return Err(InitError::Running(data_dir));
+        }
+        let place = Place { has_data: has_data(&folders)?, dir, data_dir, log_dir, before };
+        if place.has_data && !place.may_keep_data(args) {
+            return Err(InitError::HasData { data: place.data_dir, dir: place.dir });
+        }
+        Ok(place)
+    }
+
+    /// Data that has no configuration may get any. But data of one ensemble must not end up in another.
+    fn may_keep_data(&self, args: &Args) -> bool {
+        match self.before {
+            Before::Nothing => args.join.is_none(),
+            Before::Sample => args.join.is_none() && args.servers.is_empty(),
+            Before::Unwanted => args.join.is_none() && !self.dir.join(names::CONFIG).exists(),
+        }
+    }
+}
+
+fn old_config(dir: &Path, replace: bool) -> Result<(Before, Option<ConfigText>), InitError> {
+    if let Some(unfinished) = read(&dir.join(UNFINISHED))? {
+        return Ok((Before::Unwanted, Some(unfinished)));
+    }
+
+    let file = dir.join(names::CONFIG);
+    match read(&file)? {
+        old if replace => Ok((Before::Unwanted, old)),
+        None => Ok((Before::Nothing, None)),
+        Some(old) if old.entries().eq(SAMPLE) => Ok((Before::Sample, Some(old))),
+        Some(_) => Err(InitError::Exists(file)),
+    }
+}
+
+fn read(file: &Path) -> Result<Option<ConfigText>, FileError> {
+    match fs::read(file) {
+        Ok(content) => Ok(Some(ConfigText::new(&content))),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(FileError::new("can't read", file)(error)),
+    }
+}
+
+fn has_data(folders: &Folders) -> Result<bool, FileError> {
+    for folder in folders.each() {
+        if !files::if_present(folder, files::data_files)?.is_empty() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+pub fn absolute(path: &Path) -> Result<PathBuf, InitError> {
+    let path = std::path::absolute(path).map_err(FileError::new("can't use the path", path))?;
+    if path.to_str().is_none() {
+        return Err(InitError::NotUnicode(path));
+    }
+    Ok(path)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_sample_of_the_packages_is_recognised() {
+        let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../packaging/zoo.cfg");
+        let sample = read(&file).expect("readable").expect("there");
+        assert_eq!(sample.entries().collect::<Vec<_>>(), SAMPLE);
+    }
+}

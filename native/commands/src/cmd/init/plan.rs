@@ -1,0 +1,145 @@
+//! The files of this server. They are made and tried before anything is written to its directories.
+
+use super::args::Args;
+use super::error::InitError;
+use super::own_member::{OwnMember, set_ports};
+use super::place::absolute;
+use crate::setup::certificates::{DAYS, Trial};
+use crate::setup::files::{self, Readers};
+use crate::setup::join_file::JoinFile;
+use crate::setup::names;
+use std::path::Path;
+use tempfile::TempDir;
+use zebu_server::config_file::{JavaArgs, ZooCfg};
+use zebu_server::platform::usage;
+use zebu_server::support::files::FileError;
+use zebu_server::tls::Authority;
+
+/// See the [module](self).
+pub struct Plan {
+    /// The shared settings and files, with what only this server has.
+    pub setup: JoinFile,
+    /// `None` for a standalone server.
+    pub own: Option<OwnMember>,
+    pub warnings: Vec<String>,
+}
+
+impl Plan {
+    /// Makes the files of one server from what all of them share.
+    pub fn new(args: &Args, shared: JoinFile) -> Result<Plan, InitError> {
+        let own = OwnMember::find(args, &shared)?;
+        let mut plan = Plan { setup: shared, own, warnings: Vec::new() };
+        set_ports(&mut plan.setup.settings, args, plan.own.as_ref())?;
+
+        let is_first_of_several = plan.own.as_ref().is_some_and(|own| own.id.0 == 1 && !own.others.is_empty());
+        if is_first_of_several && args.join.is_none() {
+            let text = plan.setup.text();
+            plan.setup.files.insert(names::JOIN_FILE.into(), text.into());
+        }
+        if let Some(file) = &args.session_secret_file {
+            plan.setup.files.remove(names::SESSION_SECRET);
+            plan.setup.settings.set("sessionSecretFile", &absolute(file)?.to_string_lossy());
+        }
+        plan.check_own_name();
+        plan.add_key_store(args)?;
+        Ok(plan)
+    }
+
+    fn check_own_name(&mut self) {
+        let Some(own) = &self.own else { return };
+        if own.has_local_name_only() {
+            self.setup.settings.set("quorumListenOnAllIPs", "true");
+            let host = &own.line.host;
+            self.warnings.push(format!("{host} is a loopback address here, so the server listens on all addresses"));
+        } else if self.setup.settings.get("quorumListenOnAllIPs") != Some("true") {
+            self.warnings.extend(own.doubt());
+        }
+    }
+
+    fn add_key_store(&mut self, args: &Args) -> Result<(), InitError> {
+        let flags = &args.certificate;
+        if !self.setup.has_tls() {
+            let has_flags = flags.cert.is_some() || !flags.host_name.is_empty();
+            return if has_flags { Err(InitError::NoTls) } else { Ok(()) };
+        }
+
+        let key_store = match flags.own_key_store()? {
+            Some(key_store) => key_store,
+            None => flags.issue(&self.authority()?, self.host_names(args)?, DAYS)?,
+        };
+        self.setup.files.insert(names::KEY_STORE.into(), key_store.into());
+        Ok(())
+    }
+
+    fn authority(&self) -> Result<Authority, InitError> {
+        if [names::AUTHORITY, names::AUTHORITY_KEY].iter().any(|name| !self.setup.files.contains_key(*name)) {
+            return Err(InitError::NeedsCertificate);
+        }
+        let copy = self.temporary_copy()?;
+        Ok(Authority::load(&copy.path().join(names::AUTHORITY), &copy.path().join(names::AUTHORITY_KEY))?)
+    }
+
+    /// The names that its certificate needs in any case.
+    fn host_names(&self, args: &Args) -> Result<Vec<String>, InitError> {
+        match &self.own {
+            Some(own) => Ok(vec![own.line.host.clone()]),
+            None if args.certificate.host_name.is_empty() => Ok(vec![usage::host_name().map_err(InitError::HostName)?]),
+            None => Ok(Vec::new()),
+        }
+    }
+
+    /// Whether it is among the first servers, which have nobody to copy data from.
+    pub fn is_founder(&self) -> bool {
+        self.setup.id.is_none()
+    }
+
+    /// The content of `zoo.cfg` for these directories.
+    pub fn config(&self, dir: &Path, data_dir: &Path, log_dir: Option<&Path>) -> Vec<u8> {
+        let mut text = self.setup.settings.clone();
+        for (key, name) in self.setup.file_entries() {
+            if self.setup.files.contains_key(&name) {
+                text.set(&key, &dir.join(name).to_string_lossy());
+            }
+        }
+
+        text.set("dataDir", &data_dir.to_string_lossy());
+        if let Some(log_dir) = log_dir {
+            text.set("dataLogDir", &log_dir.to_string_lossy());
+        }
+        if !self.setup.members.is_empty() {
+            text.append(&self.setup.members);
+        }
+        text.to_bytes()
+    }
+
+    /// Loads the files as a server would. Messages name them as they would be in `dir`.
+    pub fn try_out(&mut self, args: &Args, dir: &Path) -> Result<(), InitError> {
+        let copy = self.temporary_copy()?;
+        let write = |name: &str, content: &[u8]| files::write(&copy.path().join(name), content, Readers::Owner, None);
+        write(names::CONFIG, &self.config(copy.path(), copy.path(), None))?;
+        if let Some(own) = &self.own {
+            write("myid", own.id.to_string().as_bytes())?;
+        }
+
+        let mut trial = match ZooCfg::review(copy.path(), &JavaArgs::default()).and_then(|review| review.result) {
+            Ok(cfg) => Trial::of(&cfg),
+            Err(error) => Trial { errors: vec![error.to_string()], warnings: Vec::new() },
+        };
+        if let Some(cert) = &args.certificate.cert {
+            trial = trial.renamed(&copy.path().join(names::KEY_STORE), cert);
+        }
+        let Trial { errors, warnings } = trial.renamed(copy.path(), dir);
+
+        self.warnings.extend(warnings);
+        if errors.is_empty() { Ok(()) } else { Err(InitError::Unusable(errors)) }
+    }
+
+    fn temporary_copy(&self) -> Result<TempDir, FileError> {
+        let parent = std::env::temp_dir();
+        let copy = TempDir::with_prefix_in("zebu-init-", &parent).map_err(FileError::new("can't write to", &parent))?;
+        for (name, content) in &self.setup.files {
+            files::write(&copy.path().join(name), content, Readers::Owner, None)?;
+        }
+        Ok(copy)
+    }
+}

@@ -1,0 +1,6 @@
+//! The files that set up a server: its settings, secrets and certificates, and the join file that passes them on.
+
+pub mod certificates;
+pub mod files;
+pub mod join_file;
+pub mod names;
