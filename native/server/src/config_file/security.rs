@@ -45,7 +45,7 @@ pub fn access(
     rules.allow_failed_sasl = keys.flag("allowSaslFailedClients", false)?;
     rules.eager = keys.flag("enableEagerACLCheck", false)?;
     rules.enforced = enforced_schemes(keys, &rules)?;
-    rules.sasl_users = sasl_users(file, keys, remarks)?;
+    rules.sasl_users = sasl_users(file, keys, rules.sasl, remarks)?;
     refuse_shortened_names(file, keys, &rules)?;
 
     if rules.skip_acl {
@@ -58,6 +58,7 @@ pub fn access(
 fn sasl_users(
     file: &Path,
     keys: &mut Keys<'_>,
+    has_provider: bool,
     remarks: &mut Vec<String>,
 ) -> Result<Option<BTreeMap<String, Secret>>, ConfigError> {
     let section = text(keys, "sasl.serverconfig", "the name of a section")?;
@@ -84,6 +85,8 @@ fn sasl_users(
             let what = format!("sasl.serverconfig={name} in {} requires it", file.display());
             return Err(ConfigError::Missing { file: jaas, key: format!("the section {name}"), what });
         }
+        // The file is there for the logins between servers.
+        None if keys.flag("quorum.auth.enableSasl", false)? && !has_provider => return Ok(None),
         None => {
             remarks.push(format!(
                 "{} has no section named Server, so clients can't authenticate with SASL",
