@@ -88,7 +88,7 @@ groups:
         annotations:
           summary: >-
             {{ $labels.instance }} has lost data files. A restart may lose data, so first follow
-            "Removed files" in docs/operations.md.
+            "Removed files" in docs/troubleshooting.md.
       # A server without writes needs no new snapshot, so the age alone means nothing.
       - alert: ZooKeeperSnapshotOld
         expr: |

@@ -1,4 +1,4 @@
-"""The steps of "Removed files" in `docs/operations.md`."""
+"""The steps of "Removed files" in `docs/troubleshooting.md`."""
 
 import json
 import shutil

@@ -22,7 +22,7 @@ pub const RESTORE_STEPS: &str = "stop all servers and save that data with `zebu 
 
 /// What an operator must know before any step that stops a server.
 pub const ONLY_COPY: &str = "If files were deleted while a server ran, it may have the only copy in memory: don't stop it, \
-    and see \"Removed files\" in docs/operations.md";
+    and see \"Removed files\" in docs/troubleshooting.md";
 
 /// What has been logged.
 #[derive(Debug, Default)]

@@ -34,7 +34,7 @@ pub(super) fn save_memory(
 
     error!(
         "the data in memory is lost. Don't stop other servers that have lost files, and see \"Removed files\" in \
-         docs/operations.md before you start a server"
+         docs/troubleshooting.md before you start a server"
     );
     Err(ServeError::NotSaved)
 }
@@ -47,7 +47,7 @@ fn write_backup(context: &ServerContext) -> bool {
             Ok(file) => {
                 warn!(
                     "the data from memory is in the backup {}. It may be the only copy, so see \"Removed files\" in \
-                     docs/operations.md before you start a server",
+                     docs/troubleshooting.md before you start a server",
                     file.display()
                 );
                 return true;

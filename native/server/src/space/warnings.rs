@@ -201,7 +201,7 @@ impl Situation<'_> {
 
         format!(
             "This server is short of disk: {} has {} MiB free, and needs {} MiB for snapshots and the log's reserve. To \
-             go on, {}. See \"Make room\" in docs/operations.md",
+             go on, {}. See \"Make room\" in docs/troubleshooting.md",
             dir.display(),
             disk.free.max(0) >> 20,
             (disk.room_for_growth() >> 20) + 1,

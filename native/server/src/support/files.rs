@@ -35,7 +35,7 @@ impl FileError {
             "give the directory and its files to the server's user, for example with chown -R"
         } else if self.error.kind() == io::ErrorKind::NotFound {
             "put the files back, or mount their disk. Without them this server may start empty, so first see \"Removed \
-             files\" in docs/operations.md"
+             files\" in docs/troubleshooting.md"
         } else {
             "check the disk, then start this server again; it continues from the data that was synced to disk"
         }

@@ -58,7 +58,7 @@ fn warning(backup: &Path) -> String {
     let remark = if is_incomplete { " (incomplete, and can't be restored)" } else { "" };
     format!(
         "{}{remark}: a server wrote this backup after its files were removed. It may have writes that version-2 lacks, \
-         so see \"Removed files\" in docs/operations.md. If no znodes are missing, delete it",
+         so see \"Removed files\" in docs/troubleshooting.md. If no znodes are missing, delete it",
         backup.display()
     )
 }

@@ -61,7 +61,7 @@ struct State {
 #[derive(Debug, thiserror::Error)]
 enum Problem {
     #[error("{}: the file was removed or replaced while the server runs. A restart may lose data, so first \
-             follow \"Removed files\" in docs/operations.md", .0.display())]
+             follow \"Removed files\" in docs/troubleshooting.md", .0.display())]
     Missing(PathBuf),
     #[error("{}: less than 2 MiB are free. Free some space, or the server stops at its next new file", .0.display())]
     NearlyFull(PathBuf),

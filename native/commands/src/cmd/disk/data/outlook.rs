@@ -269,7 +269,7 @@ impl Recovery {
 
         Some(format!(
             "the digests differ from transaction {} on. That is normal if Apache ZooKeeper led then; if Zebu did, see \
-             \"Find the server with wrong data\" in docs/operations.md",
+             \"Find the server with wrong data\" in docs/troubleshooting.md",
             show::hex(self.differs_from?)
         ))
     }
