@@ -5,6 +5,7 @@
 
 mod client;
 mod cmd;
+mod help;
 mod lab;
 mod missing_command;
 mod output;
@@ -39,8 +40,9 @@ pub struct Build {
 #[derive(Debug, Parser)]
 #[command(name = "zebu", version = version::with_commit(), propagate_version = true)]
 struct Cli {
-    /// Log filter, for example `debug` or `zebu=debug,warn` [env: RUST_LOG] [default: info]
-    #[arg(long, global = true, value_name = "FILTER")]
+    /// Log filter, for example `debug` or `zebu=debug,warn`. The variable and the default apply only to servers
+    /// [env: RUST_LOG] [default: info]
+    #[arg(long, global = true, value_name = "FILTER", display_order = 900)]
     log: Option<String>,
     #[command(subcommand)]
     command: Command,
@@ -84,13 +86,13 @@ enum Command {
     Recipe(Box<cmd::recipe::Args>),
     /// Save a verified copy of all data, from a running server or from a data directory.
     Backup(Box<cmd::backup::save::Args>),
-    /// Restore a backup into the empty data directory of a stopped server.
+    /// Restore a backup on a stopped server.
     Restore(Box<cmd::backup::restore::Args>),
     /// Print, check or truncate transaction logs.
     Log(cmd::disk::log::Args),
     /// Print, check or compare snapshots.
     Snapshot(cmd::disk::snapshot::Args),
-    /// Check a data directory and report what a server would recover from it.
+    /// Check a server's data, accept a loss, set the data aside, or move the log.
     Data(cmd::disk::data::Args),
     /// Delete old snapshots and the transaction logs that are no longer needed.
     Purge(cmd::disk::purge::Args),
@@ -106,6 +108,11 @@ enum Command {
 }
 
 impl Command {
+    /// Such a command sets up the log for its servers.
+    fn runs_servers(&self) -> bool {
+        matches!(self, Command::Serve(_) | Command::Demo(_) | Command::Ensemble(_))
+    }
+
     fn handles_signals(&self) -> bool {
         match self {
             Command::Serve(_) | Command::Demo(_) | Command::Ensemble(_) => true,
@@ -130,6 +137,14 @@ fn run(build: Build) -> ExitCode {
     {
         output::say_error!("zebu: can't install a signal handler: {error}");
         return ExitCode::FAILURE;
+    }
+
+    if let Some(filter) = &cli.log
+        && !cli.command.runs_servers()
+        && let Err(error) = cmd::serve::start_log(Some(filter), "off")
+    {
+        output::say_error!("zebu: {error}");
+        return ExitCode::from(2);
     }
 
     match cli.command {

@@ -1,7 +1,7 @@
 //! The command line as a whole: its help, the order of its words, and advice after a mistake.
 
 use crate::cmd::cli;
-use crate::{Cli, missing_command};
+use crate::{Cli, help, missing_command};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Command, CommandFactory as _, FromArgMatches as _};
 use std::ffi::OsString;
@@ -17,13 +17,19 @@ const GROUPS: [(&str, &[&str]); 6] = [
 ];
 
 const FIRST_STEP: &str = "\
-  zebu demo                        start three servers on this machine; then, in another terminal:
-  zebu cli create /hello world     write a znode
-  zebu cli get /hello              read it";
+  zebu demo                      start three servers on this machine
+  zebu cli create /hello world   in another terminal: write a znode
+  zebu cli get /hello            read it";
+
+/// The help of options is no wider than this, also in a wider terminal or in a pipe.
+const MAX_HELP_WIDTH: usize = 100;
+
+/// The columns for the name of a command in the list of commands.
+const NAME_WIDTH: usize = 13;
 
 /// The definition of all commands and options.
 pub fn definition() -> Command {
-    let program = Cli::command();
+    let program = lay_out_after_help(Cli::command()).max_term_width(MAX_HELP_WIDTH);
     let styles = program.get_styles();
     let (header, literal) = (styles.get_header(), styles.get_literal());
 
@@ -32,7 +38,8 @@ pub fn definition() -> Command {
     for (title, names) in GROUPS {
         let row = |command: &Command| {
             let about = command.get_about().map(ToString::to_string).unwrap_or_default();
-            format!("  {literal}{:13}{literal:#}{about}\n", command.get_name())
+            let about = help::wrap(&" ".repeat(2 + NAME_WIDTH), 2 + NAME_WIDTH, &about);
+            format!("  {literal}{:NAME_WIDTH$}{literal:#}{}\n", command.get_name(), about.trim_start())
         };
         // A small build lacks some commands.
         let rows: String = names.iter().filter_map(|name| program.find_subcommand(name)).map(row).collect();
@@ -42,6 +49,14 @@ pub fn definition() -> Command {
     }
     help.push_str(&format!("\n{header}Options:{header:#}\n{{options}}\n\n`zebu COMMAND --help` describes a command."));
     program.help_template(help)
+}
+
+/// Lays out the text below the options, for a command and all its subcommands.
+fn lay_out_after_help(mut command: Command) -> Command {
+    if let Some(text) = command.get_after_help().map(ToString::to_string) {
+        command = command.after_help(help::lay_out(&text));
+    }
+    command.mut_subcommands(lay_out_after_help)
 }
 
 /// Ends the process after a mistake, or after printing the help.
@@ -116,6 +131,7 @@ fn advice(error: &clap::Error) -> Option<String> {
     }
 
     let instead = match name.as_str() {
+        "stop" | "restart" => return Some(advice_on_stopping(name)),
         "version" => "zebu --version".into(),
         "start" | "server" | "run" => "zebu serve".into(),
         "shell" | "client" => "zebu cli".into(),
@@ -123,6 +139,13 @@ fn advice(error: &clap::Error) -> Option<String> {
         _ => return missing_command::advice(error).filter(|_| !cfg!(feature = "tools")),
     };
     Some(format!("unrecognized subcommand '{name}'; did you mean `{instead}`?"))
+}
+
+fn advice_on_stopping(verb: &str) -> String {
+    format!(
+        "unrecognized subcommand '{verb}'; for a service, use `systemctl {verb} zebu`. Otherwise Ctrl-C or SIGTERM \
+         stops a server. `zebu status --can-stop` tells whether the ensemble can do without it"
+    )
 }
 
 /// Whether a line of usage is that of a command, and not of the program.
@@ -143,6 +166,40 @@ mod tests {
         let help = definition().render_help().to_string();
         for command in definition().get_subcommands() {
             assert_eq!(help.matches(&format!("\n  {} ", command.get_name())).count(), 1, "{}", command.get_name());
+        }
+    }
+
+    /// The program, its commands and theirs, for a terminal of this width.
+    fn all_commands(width: usize) -> Vec<Command> {
+        let mut program = definition().term_width(width);
+        program.build();
+
+        let (mut all, mut left) = (Vec::new(), vec![program]);
+        while let Some(command) = left.pop() {
+            left.extend(command.get_subcommands().filter(|sub| sub.get_name() != "help").cloned());
+            all.push(command);
+        }
+        all
+    }
+
+    #[test]
+    fn the_help_of_every_command_fits_a_narrow_terminal() {
+        let mut too_long = Vec::new();
+        for mut command in all_commands(help::WIDTH) {
+            // clap would break a long example, so that it can't be copied any more.
+            let below_options = command.get_after_help().cloned().unwrap_or_default();
+            let text = format!("{}\n{}\n{below_options}", command.render_help(), command.render_long_help());
+            too_long.extend(text.lines().filter(|line| line.chars().count() > help::WIDTH).map(String::from));
+        }
+        assert!(too_long.is_empty(), "{too_long:#?}");
+    }
+
+    #[test]
+    fn the_option_for_the_log_follows_those_of_the_command() {
+        for mut command in all_commands(usize::MAX) {
+            let help = command.render_help().to_string();
+            let next = help.lines().skip_while(|line| !line.trim_start().starts_with("--log <")).nth(1);
+            assert!(next.is_some_and(|line| line.contains("--help")), "{help}");
         }
     }
 
@@ -190,6 +247,7 @@ mod tests {
         let advice_for = |line| advice(&parsed(line).unwrap_err()).unwrap_or_default();
         assert!(advice_for("zebu ls /").contains("`zebu cli ls`"));
         assert!(advice_for("zebu version").contains("`zebu --version`"));
+        assert!(advice_for("zebu stop").contains("`systemctl stop zebu`"));
         assert_eq!([advice_for("zebu stauts"), advice_for("zebu snapshot ls")], ["", ""]);
     }
 }

@@ -24,12 +24,17 @@ pub(super) fn compare(progress: &ProgressLine) -> Result<Outcome> {
 /// Each option that has a default, with that value.
 fn defaults(help: &str) -> BTreeSet<(&str, &str)> {
     let (mut found, mut option) = (BTreeSet::new(), "");
-    for line in help.lines().map(str::trim) {
-        if line.starts_with("--") {
-            option = line.split(' ').next().unwrap_or(line);
+    let mut previous = "";
+    for line in help.lines() {
+        // The text of an option continues on lines that are indented further, even between `[default:` and the value.
+        if line.starts_with("      --") {
+            option = line.split_whitespace().next().unwrap_or(line);
         }
-        if let Some((_, value)) = line.split_once("[default: ") {
-            found.insert((option, value.trim_end_matches(']')));
+        for word in line.split_whitespace() {
+            if previous == "[default:" {
+                found.insert((option, word.trim_end_matches(']')));
+            }
+            previous = word;
         }
     }
     found

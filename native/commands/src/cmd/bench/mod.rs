@@ -50,10 +50,16 @@ pub struct Args {
 const AFTER_HELP: &str = "\
 Examples:
   zebu bench mix --reads 90 -s 10.0.0.1:2181,10.0.0.2:2181,10.0.0.3:2181
-  zebu bench mix --reads 50 --rate 2000 --duration 30      latency at a fixed rate
-  zebu bench mix --reads 0 --compare localhost:2181 localhost:2191 --name zebu --name apache \\
-      --pids 100,101,102 --pids 200,201,202 --rounds 9     compare two ensembles, including CPU time
-  zebu bench kill -s h1,h2,h3 --kill 'ssh ${ZEBU_BENCH_LEADER%:*} killall -9 java'
+  zebu bench kill -s h1,h2,h3 \\
+      --kill 'ssh ${ZEBU_BENCH_LEADER%:*} killall -9 java'
+
+Latency at a fixed rate:
+  zebu bench mix --reads 50 --rate 2000 --duration 30
+
+Two ensembles, with their CPU time:
+  zebu bench mix --reads 0 --compare localhost:2181 localhost:2191 \\
+      --name zebu --name apache --pids 100,101,102 --pids 200,201,202 --rounds 9
+
 All znodes are created below --root and deleted at the end. Results are medians over all rounds. With --compare, the two
 ensembles take turns (A B, B A, A B …). A ratio is computed for each round; the report shows the median ratio and its
 95 % confidence interval (bootstrap method).

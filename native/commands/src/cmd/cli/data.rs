@@ -3,7 +3,7 @@
 use super::data_file::{self, is_standard_output};
 use super::failure::Failure;
 use super::output::Output;
-use super::parse::Parsed;
+use super::parse::{Parsed, QUOTE_DATA};
 use super::session::{Session, check_path, odd};
 use super::show;
 use super::values::{acl, version, wrong};
@@ -66,7 +66,12 @@ impl Session {
     pub(super) async fn run_create(&self, parsed: &Parsed, path: &str) -> Result<Output, Failure> {
         let (mode, ttl) = create_mode(parsed)?;
         check_path(path, mode.is_sequential())?;
-        let acl = parsed.named("acl").map_or_else(|| Ok(Acl::open()), acl)?;
+        let acl = match parsed.named("acl") {
+            None => Acl::open(),
+            // An ACL has colons, so this is probably the second word of the data.
+            Some(word) if !word.contains(':') => acl(word).map_err(|failure| failure.with_note(QUOTE_DATA))?,
+            Some(text) => acl(text)?,
+        };
         let (data, flags) = (given_data(parsed).await?, mode.flags());
         let request = match ttl {
             Some(ttl_ms) => Request::CreateTtl { path: path.into(), data: data.clone(), acl, flags, ttl_ms },

@@ -8,6 +8,9 @@ use super::table::{Flag, Name, ShellCommand, find};
 use super::words::Word;
 use std::fmt;
 
+/// The remedy if data was read as several arguments.
+pub const QUOTE_DATA: &str = "put data with spaces in quotes";
+
 /// A valid command line: a command with its flags and arguments.
 #[derive(Debug)]
 pub struct Parsed {
@@ -31,6 +34,8 @@ pub enum UsageError {
     Missing(&'static str, &'static str),
     /// More arguments than the command takes.
     TooMuch(&'static str, String),
+    /// The same for a command with data, which probably has spaces.
+    Unquoted(&'static str, String),
     /// A value or an argument is not valid.
     Value(String),
 }
@@ -60,6 +65,9 @@ impl fmt::Display for UsageError {
             }
             UsageError::TooMuch(command, word) => {
                 write!(f, "{command}: unexpected argument \"{word}\"; usage: {}", usage(command))
+            }
+            UsageError::Unquoted(command, word) => {
+                write!(f, "{command}: unexpected argument \"{word}\"; {QUOTE_DATA}; usage: {}", usage(command))
             }
             UsageError::Value(what) => f.write_str(what),
         }
@@ -132,8 +140,11 @@ fn name_arguments(mut parsed: Parsed, args: Vec<String>) -> Result<Parsed, Usage
     let (command, has_file) = (parsed.command, parsed.has("-f"));
     let mut names = command.args.iter().copied().filter(|name| !(has_file && name.contains("data")));
     for text in args {
-        let name = names.next().ok_or_else(|| UsageError::TooMuch(command.text(), text.clone()))?;
-        parsed.args.push((name, text));
+        match names.next() {
+            Some(name) => parsed.args.push((name, text)),
+            None if parsed.named("data").is_some() => return Err(UsageError::Unquoted(command.text(), text)),
+            None => return Err(UsageError::TooMuch(command.text(), text)),
+        }
     }
 
     match names.next() {
@@ -156,6 +167,12 @@ impl Parsed {
     /// All values of a flag.
     pub fn values(&self, flag: &str) -> impl Iterator<Item = &str> {
         self.flags.iter().filter(move |(text, _)| *text == flag).map(|(_, value)| value.as_str())
+    }
+
+    /// Puts the flag `new` with this value in the place of `old`.
+    pub fn replace_flag(&mut self, old: &str, new: &'static str, value: String) {
+        self.flags.retain(|(text, _)| *text != old);
+        self.flags.push((new, value));
     }
 
     /// A flag's value as a number.
@@ -194,6 +211,10 @@ mod tests {
         parse(&split(line).unwrap())
     }
 
+    fn in_one_line(text: &str) -> String {
+        text.split_whitespace().collect::<Vec<_>>().join(" ")
+    }
+
     #[test]
     fn the_table_is_sorted_and_every_command_has_help() {
         let names: Vec<_> = COMMANDS.iter().map(|c| c.text().to_lowercase()).collect();
@@ -202,7 +223,9 @@ mod tests {
             assert!(!command.help.is_empty() && command.flags.iter().all(|f| f.text.starts_with('-')));
             let needed = command.args.iter().map(|arg| !arg.starts_with('[')).collect::<Vec<_>>();
             assert!(needed.is_sorted_by(|a, b| a >= b), "{}: what may be left out comes last", command.text());
-            assert!(overview().contains(&command.usage()) && command.help().contains(command.help));
+            let (overview, help) = (in_one_line(&overview()), in_one_line(&command.help()));
+            assert!(overview.contains(&command.usage()) && help.contains(command.help));
+            assert!(command.help().lines().all(|line| line.chars().count() <= crate::help::WIDTH), "{help}");
         }
     }
 
@@ -253,6 +276,7 @@ mod tests {
             ("create -st /a", "create: unknown flag -st"),
             ("ls -r /", "ls: unknown flag -r (did you mean -R?)"),
             ("set -f file /a 1", "set: unexpected argument \"1\""),
+            ("set /a two words", "set: unexpected argument \"words\"; put data with spaces in quotes"),
             ("close now", "close: unexpected argument \"now\""),
         ] {
             let error = read(line).expect_err(line).to_string();

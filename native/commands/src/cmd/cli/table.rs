@@ -1,5 +1,7 @@
 //! The table of the shell's commands with their flags, arguments and help.
 
+use crate::help::wrap;
+
 /// Identifies a command in the program. [`ShellCommand::texts`] has what users type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Name {
@@ -116,7 +118,8 @@ pub const COMMANDS: &[ShellCommand] = &[
             FILE,
         ],
         args: &["path", "[data]", "[acl]"],
-        help: "create a znode and print its path. The acl is a list of scheme:id:perms, such as world:anyone:cdrwa",
+        help: "create a znode and print its path. The acl is a list of scheme:id:perms: world:anyone:cdrwa by \
+               default, or auth::cdrwa for only the logins of this session",
     },
     ShellCommand {
         name: Name::Delete,
@@ -189,7 +192,13 @@ pub const COMMANDS: &[ShellCommand] = &[
         args: &["[command]"],
         help: "list all commands, or describe one command and its flags",
     },
-    ShellCommand { name: Name::History, texts: &["history"], flags: &[], args: &[], help: "print the command history" },
+    ShellCommand {
+        name: Name::History,
+        texts: &["history"],
+        flags: &[],
+        args: &[],
+        help: "print the last 11 commands of this shell, with their numbers for redo",
+    },
     ShellCommand {
         name: Name::Largest,
         texts: &["largest"],
@@ -285,7 +294,8 @@ pub const COMMANDS: &[ShellCommand] = &[
             flag("-R", "also set the ACL of everything below the znode"),
         ],
         args: &["path", "acl"],
-        help: "set a znode's ACL; prints nothing. The acl is a list of scheme:id:perms, such as world:anyone:cdrwa",
+        help: "set a znode's ACL; prints nothing. The acl is a list of scheme:id:perms, such as world:anyone:r, \
+               or auth::cdrwa for the logins of this session",
     },
     ShellCommand {
         name: Name::SetQuota,
@@ -375,10 +385,10 @@ impl ShellCommand {
 
     /// Everything about it.
     pub fn help(&self) -> String {
-        let mut help = format!("{}\n    {}", self.usage(), self.help);
+        let mut help = format!("{}\n{}", wrap("", 8, &self.usage()), wrap("    ", 4, self.help));
         for flag in self.flags {
             let left = format!("{} {}", flag.text, flag.value.unwrap_or_default());
-            help.push_str(&format!("\n    {left:<16}{}", flag.help));
+            help.push_str(&format!("\n{}", wrap(&format!("    {left:<16}"), 20, flag.help)));
         }
         if self.texts.len() > 1 {
             help.push_str(&format!("\n    also: {}", self.texts[1..].join(", ")));
@@ -389,6 +399,8 @@ impl ShellCommand {
 
 /// All commands with their help.
 pub fn overview() -> String {
-    let line = |command: &ShellCommand| format!("    {}\n        {}", command.usage(), command.help);
+    let line = |command: &ShellCommand| {
+        format!("{}\n{}", wrap("    ", 12, &command.usage()), wrap("        ", 8, command.help))
+    };
     COMMANDS.iter().map(line).collect::<Vec<_>>().join("\n")
 }

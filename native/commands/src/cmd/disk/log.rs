@@ -53,7 +53,7 @@ enum Action {
     /// has reached the disk. Sync marks are missing from logs written by Apache ZooKeeper, by an older version of Zebu,
     /// or with forceSync=no.
     ///
-    /// The command keeps a copy of the original file in the same directory. Don't use this command in an ensemble:
+    /// The command sets a copy of the original file aside, and prints where. Don't use this command in an ensemble:
     /// there, a server with a damaged log copies all data from the leader automatically.
     Cut {
         /// The newest log file of a data directory. The server must be stopped.

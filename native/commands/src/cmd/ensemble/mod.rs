@@ -27,7 +27,8 @@ const DEFAULT_LOG: &str = "error,zebu_server::run=warn";
 #[derive(clap::Args, Debug)]
 #[command(after_help = "\
 When the servers serve clients, one line of JSON is printed:
-  {\"connect\":\"127.0.0.1:PORT,...\",\"leader\":3,\"servers\":[{\"address\":\"127.0.0.1:PORT\",\"id\":1,\"running\":true},...]}
+  {\"connect\":\"127.0.0.1:PORT,...\",\"leader\":3,
+   \"servers\":[{\"address\":\"127.0.0.1:PORT\",\"id\":1,\"running\":true},...]}
 
 Each line of standard input is a request. The answer is such a line again, or {\"error\":\"...\"}.
   stop ID, kill ID   stop a server cleanly, or as in a crash
