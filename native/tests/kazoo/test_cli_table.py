@@ -5,6 +5,7 @@ import json
 import os
 import re
 import subprocess
+import time
 import uuid
 
 import pytest
@@ -197,7 +198,7 @@ def test_parents_are_created(sh):
 
 @covers("set -v; delete -v; setAcl -v")
 @pytest.mark.parametrize(
-    "line", ["set /a/b x", "delete /a/b", "setAcl /a/b world:anyone:r", "setAcl -R /a world:anyone:r"]
+    "line", ["set /a/b x", "delete /a/b", "setAcl /a/b world:anyone:ra", "setAcl -R /a world:anyone:ra"]
 )
 def test_a_version_is_a_condition(sh, line):
     before = sh.client.exists("/a/b")
@@ -241,8 +242,8 @@ def test_subtrees_with_parts_that_may_not_be_read(sh):
     assert sh.client.exists("/a/b")
 
     assert "what is below was not changed" in sh.bad("setAcl", "-R", "/a", "world:anyone:a")
-    assert sh.json("setAcl", "-R", "/a", "world:anyone:r")["changed"] == 4
-    assert sh.json("getAcl", "/a/secret/big")["acl"] == [{"scheme": "world", "id": "anyone", "perms": "r"}]
+    assert sh.json("setAcl", "-R", "/a", "world:anyone:ra")["changed"] == 4
+    assert sh.json("getAcl", "/a/secret/big")["acl"] == [{"scheme": "world", "id": "anyone", "perms": "ra"}]
 
 
 WATCHES = [
@@ -372,6 +373,7 @@ def test_no_event_follows_exact_data(sh):
 def test_commands_of_the_shell_itself(sh):
     lines = sh.script("sync /", "redo 0", "history", "quit", "delete /a/b")
     assert lines == ["Sync is OK", "Sync is OK", "0 - sync /", "1 - sync /", "2 - history"]
+    assert len(sh.script(*["printwatches on"] * 20, "history")) == 11
     assert sh.good("help", "ls") == sh.good("ls", "--help") == sh.good("ls", "-?")
     assert sh.good("help") in sh.good("--help")
     assert sh.json("version")["version"] in sh.good("--version").decode()
@@ -383,7 +385,7 @@ def test_connect_works_after_credentials_were_refused(sh):
     assert sh.run(data=b"addauth nonsense x\nconnect\nls /a\n").stdout == b"[b]\n"
 
 
-@covers("--server; --json; --log")
+@covers("--server; --json")
 @pytest.mark.parametrize("option", ["-s", "--server", "-server"])
 @pytest.mark.parametrize("line", ["ls /a", "get -s /a", "create /a/c x", "set /a x", "sync /a", "largest"])
 def test_options_may_follow_the_command(sh, line, option):
@@ -391,16 +393,63 @@ def test_options_may_follow_the_command(sh, line, option):
     assert (done.stderr, json.loads(done.stdout)["command"]) == ("", line.split()[0])
 
 
-@covers("--timeout; --wait-for-connection")
-def test_options_for_the_session(sh, ensemble):
+@covers("--timeout")
+def test_the_timeout_is_requested_for_the_session(sh, ensemble):
     sh.start("--timeout", 4321).ask("sync /")
     assert "to=4321," in ensemble[1].four_letters("cons")
 
-    nobody = f"127.0.0.1:{free_ports(1)[0]}"
-    assert "no server" in sh.bad("connect", nobody, "--wait-for-connection")
-    sh.server = nobody
+
+@covers("--wait-for-connection")
+def test_a_server_that_starts_later_is_waited_for(own):
+    ensemble, sh = own(size=1)
+    sh.client.stop()
+    ensemble[1].kill()
     sh.good("version")
-    assert "no server" in sh.bad("version", "--wait-for-connection")
+    assert "no server" in sh.bad("sync", "/")
+    began = time.monotonic()
+    assert "connection refused" in sh.bad("version", "--wait-for-connection", "--timeout", 700)
+    assert time.monotonic() - began >= 0.7
+
+    shell = sh.start("--wait-for-connection")
+    assert "connection refused" in json.loads(shell.process.stderr.readline())["waiting"]["message"]
+    ensemble.start()
+    assert shell.ask("sync /")["ok"]
+
+
+def test_connect_waits_for_its_server_too(sh):
+    script = f"connect 127.0.0.1:{free_ports(1)[0]}\n".encode()
+    sh.good(data=script)
+    began = time.monotonic()
+    assert "connection refused" in sh.bad("--wait-for-connection", "--timeout", 1500, data=script)
+    assert time.monotonic() - began >= 1.5
+
+
+@covers("--stop-on-error")
+@pytest.mark.parametrize("wrong", ["get /none", "craete /x", 'set /a "open', "addauth nonsense secret"])
+def test_a_script_stops_at_its_first_error_on_request(sh, wrong):
+    script = f"# comment\n\ncreate /before\n{wrong}\nconnect\ncreate /after\n".encode()
+    said = sh.bad("--stop-on-error", data=script)
+    assert ("line 4 of the script has failed" in said, "secret" in said) == (True, False)
+    assert sorted(sh.client.get_children("/")) == ["a", "before"]
+
+    assert sh.run(data=script).returncode == 0
+    assert sh.client.exists("/after")
+    assert sh.good("--stop-on-error", data=b"ls /a\nsync /\n") == b"[b]\nSync is OK\n"
+
+
+@covers("--log")
+def test_the_log_shows_why_a_server_is_not_used(sh):
+    sh.server = f"127.0.0.1:{free_ports(1)[0]}"
+    assert "can't use this server" not in sh.bad("ls", "/")
+    assert "can't use this server" in sh.bad("ls", "/", "--log", "debug")
+
+
+@covers("--auth-file")
+def test_a_login_is_read_from_a_file(sh, tmp_path):
+    (tmp_path / "login").write_text("\ufeffdigest:me:two words\r\n")
+    sh.good("create", "/mine", "data", "auth::cdrwa", "--auth-file", tmp_path / "login")
+    assert sh.good("get", "/mine", "--auth", "digest:me:two words") == b"data\n"
+    assert "Insufficient permission" in sh.bad("get", "/mine")
 
 
 @covers("--read-only")

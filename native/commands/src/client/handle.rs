@@ -116,6 +116,12 @@ impl Handle {
         self.status.borrow().clone()
     }
 
+    /// Waits until a server serves the session, or the session has ended.
+    pub async fn settled(&self) {
+        // An error means that the client has ended, which settles it too.
+        let _ = self.status.clone().wait_for(|status| status.state != ClientState::Connecting).await;
+    }
+
     /// Closes the session, which removes its ephemeral znodes. Waits for the server's response at most for `limit`.
     pub async fn close(&self, limit: Duration) {
         // Without a response the session expires later.

@@ -25,6 +25,7 @@ mod target;
 #[cfg(test)]
 pub(crate) mod tests;
 pub(crate) mod time_limit;
+pub mod wait;
 
 pub use dial::{Stream, dial, four_letter_word, is_refusal, long_four_letter_word};
 pub use handle::{Events, Handle, PendingAnswer, start};

@@ -29,8 +29,7 @@ impl Failure {
 
     /// A server gives no reason if it has no room for a write.
     pub fn with_note_on_room(self) -> Failure {
-        let may_lack_room = self.code() == Some(ZkError::BadArguments.code());
-        if may_lack_room {
+        if self.error() == Some(ZkError::BadArguments) {
             self.with_note("the ensemble may be short of disk or memory, which `zebu status` shows")
         } else {
             self
@@ -39,14 +38,15 @@ impl Failure {
 
     /// As one JSON object.
     pub fn json(&self) -> Value {
-        json!({ "code": self.code(), "message": self.to_string() })
+        json!({ "code": self.error().map(ZkError::code), "message": self.to_string() })
     }
 
-    fn code(&self) -> Option<i32> {
+    /// The error that ZooKeeper's clients would report.
+    pub fn error(&self) -> Option<ZkError> {
         match self {
-            Failure::Noted(failure, _) => failure.code(),
-            Failure::Refused(error, _) => Some(error.code()),
-            Failure::NoAnswer(error, _) => Some(error.code().code()),
+            Failure::Noted(failure, _) => failure.error(),
+            Failure::Refused(error, _) => Some(*error),
+            Failure::NoAnswer(error, _) => Some(error.code()),
             Failure::Usage(_) | Failure::Rule(_) => None,
         }
     }

@@ -6,26 +6,21 @@ use super::parse::Parsed;
 use super::session::{Session, odd};
 use super::values::wrong;
 use serde_json::json;
+use zebu_protocol::config::{Ensemble, TextError};
 use zebu_protocol::tree::path;
 use zebu_protocol::wire::client::{Request, Response};
+use zebu_protocol::wire::record::Stat;
 use zebu_server::config_file::parse_properties;
 
-impl Session {
-    pub(super) async fn config(&self, parsed: &Parsed) -> Result<Output, Failure> {
-        let get = Request::GetData { path: path::CONFIG.into(), watch: parsed.has("-w") };
-        let (data, stat) = match self.ask_outside_chroot(path::CONFIG, get).await? {
-            Response::Data(data, stat) => (data, stat),
-            other => return Err(odd(&other)),
-        };
-        let config = data.map_or_else(|| "null".into(), |data| String::from_utf8_lossy(&data).into_owned());
-        let (version, clients) = client_addresses(&config);
-        let short = format!("{version} {}", clients.join(","));
-        let json = json!({ "config": config, "version": version, "clients": clients });
-        let text = if parsed.has("-c") { short } else { config };
-        Ok(Output::new(text, json).with_stat(&stat, parsed.has("-s")))
-    }
+/// The change that a `reconfig` asks for. Each part is a list with commas.
+pub(super) struct Change {
+    joining: Option<String>,
+    leaving: Option<String>,
+    members: Option<String>,
+}
 
-    pub(super) async fn reconfig(&self, parsed: &Parsed) -> Result<Output, Failure> {
+impl Change {
+    pub(super) fn of(parsed: &Parsed) -> Result<Change, Failure> {
         let value = |flag| parsed.has(flag).then(|| parsed.values(flag).collect::<Vec<_>>().join(","));
         let (joining, leaving, mut members) = (value("-add"), value("-remove"), value("-members"));
         let file = parsed.value("-file");
@@ -42,6 +37,53 @@ impl Session {
         if let Some(file) = file {
             members = Some(members_in(file)?);
         }
+        Ok(Change { joining, leaving, members })
+    }
+
+    pub(super) fn is_whole_list(&self) -> bool {
+        self.members.is_some()
+    }
+
+    /// The members after the change.
+    pub(super) fn applied_to(&self, present: &Ensemble) -> Result<Ensemble, TextError> {
+        match &self.members {
+            Some(list) => Ensemble::parse(&list.replace(',', "\n")),
+            None => present.changed(self.joining.as_deref(), self.leaving.as_deref()),
+        }
+    }
+}
+
+/// Replaces `-file` by `-members`. The file may be a pipe, which can be read only once.
+pub(super) fn read_members_file(parsed: &mut Parsed) -> Result<(), Failure> {
+    if parsed.has("-file")
+        && let Some(members) = Change::of(parsed)?.members
+    {
+        parsed.replace_flag("-file", "-members", members);
+    }
+    Ok(())
+}
+
+impl Session {
+    /// The text of `/zookeeper/config`.
+    pub(super) async fn configuration(&self, watch: bool) -> Result<(String, Stat), Failure> {
+        match self.ask_outside_chroot(path::CONFIG, Request::GetData { path: path::CONFIG.into(), watch }).await? {
+            Response::Data(Some(data), stat) => Ok((String::from_utf8_lossy(&data).into_owned(), stat)),
+            Response::Data(None, stat) => Ok(("null".into(), stat)),
+            other => Err(odd(&other)),
+        }
+    }
+
+    pub(super) async fn config(&self, parsed: &Parsed) -> Result<Output, Failure> {
+        let (config, stat) = self.configuration(parsed.has("-w")).await?;
+        let (version, clients) = client_addresses(&config);
+        let short = format!("{version} {}", clients.join(","));
+        let json = json!({ "config": config, "version": version, "clients": clients });
+        let text = if parsed.has("-c") { short } else { config };
+        Ok(Output::new(text, json).with_stat(&stat, parsed.has("-s")))
+    }
+
+    pub(super) async fn reconfig(&self, parsed: &Parsed) -> Result<Output, Failure> {
+        let Change { joining, leaving, members } = Change::of(parsed)?;
         let config = match parsed.value("-v") {
             None => -1,
             Some(text) => i64::from_str_radix(text.trim_start_matches("0x"), 16)

@@ -8,6 +8,8 @@ mod exec;
 mod failure;
 mod largest;
 mod members;
+mod mistakes;
+mod notices;
 pub mod options;
 mod output;
 mod parse;
@@ -15,6 +17,8 @@ mod pipeline;
 mod print;
 mod quota;
 mod recursive;
+mod remedy;
+mod review;
 mod script;
 mod session;
 mod shell;
@@ -29,12 +33,12 @@ mod words;
 use crate::client::Options;
 use crate::client::access::AccessFlags;
 use crate::client::route::{Route, Target};
-use crate::output::say_error;
 use failure::Failure;
-use shell::{Settings, Shell};
+use shell::{Input, Settings, Shell};
 use std::io::IsTerminal as _;
 use std::process::ExitCode;
 use std::time::Duration;
+use tokio::runtime::Runtime;
 
 /// Open a shell for a ZooKeeper server, or run a single command.
 #[derive(Debug, clap::Args)]
@@ -44,18 +48,22 @@ pub struct Args {
     /// [default: /etc/zebu for its operator, otherwise localhost:2181]
     #[arg(short, long, alias = "servers", value_name = "HOST:PORT,…|ZOO_CFG")]
     server: Option<Target>,
-    /// Session timeout in milliseconds. A command waits at most this long for a server.
+    /// Session timeout to request, in milliseconds. It also limits how long a command waits for a connection. If no
+    /// server runs, a command fails at once.
     #[arg(long, value_name = "MS", default_value_t = 30_000, value_parser = clap::value_parser!(u32).range(1..))]
     timeout: u32,
     /// Accept a read-only server (one without a quorum).
     #[arg(short, long)]
     read_only: bool,
-    /// Wait for a session before the first command. Exit with an error if no session can be opened.
+    /// Wait up to --timeout for a session, even if no server runs yet: before the first command, and in `connect`.
     #[arg(long, alias = "waitforconnection")]
     wait_for_connection: bool,
+    /// End a script at the first command that fails, and name its line.
+    #[arg(long)]
+    stop_on_error: bool,
     #[command(flatten)]
     access: AccessFlags,
-    /// Print each result, event and error as one JSON object per line.
+    /// Print each result, event, warning and error as one JSON object per line.
     #[arg(long)]
     json: bool,
     /// A single command with its arguments. If omitted, commands are read from the terminal or from standard input.
@@ -63,10 +71,22 @@ pub struct Args {
     command: Vec<String>,
 }
 
+impl Args {
+    fn input(&self) -> Input {
+        if !self.command.is_empty() {
+            Input::Arguments
+        } else if std::io::stdin().is_terminal() {
+            Input::Terminal
+        } else {
+            Input::Script
+        }
+    }
+}
+
 fn after_help() -> String {
     format!(
         "Results go to standard output, errors to standard error. The exit code is 1 if the last command failed.\n\
-         A script on standard input continues after a failed command.\n\
+         A script on standard input continues after a failed command, unless --stop-on-error is given.\n\
          A single command that sets a watch waits: for one event with -w, and until Ctrl-C with addWatch.\n\
          Options may also follow the command. `zebu cli help COMMAND` describes its flags.\n\nCommands:\n{}",
         table::overview()
@@ -75,51 +95,48 @@ fn after_help() -> String {
 
 /// Runs the shell, the script or the command.
 pub fn run(args: Args) -> ExitCode {
+    let settings = Settings { json: args.json, waits_for_connection: args.wait_for_connection, input: args.input() };
+    let fail = |text: String| settings.fail("", &Failure::Rule(text));
+
     let runtime = match tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
-            say_error!("can't start the async runtime: {error}");
+            fail(format!("can't start the async runtime: {error}"));
             return ExitCode::FAILURE;
         }
     };
     let route = match Route::find(args.server.as_ref(), &args.access) {
         Ok(route) => route,
         Err(error) => {
-            say_error!("{error}");
+            fail(error.to_string());
             return error.exit_code();
         }
     };
     let timeout = Duration::from_millis(args.timeout.into());
     let options = Options { timeout, read_only: args.read_only, ..route.options() };
     let _guard = runtime.enter();
-    let settings = Settings {
-        json: args.json,
-        waits_for_connection: args.wait_for_connection,
-        is_single: !args.command.is_empty(),
-    };
-    let mut shell = match Shell::new(options, settings) {
+    let mut shell = match Shell::new(route, options, settings) {
         Ok(shell) => shell,
         Err(error) => {
-            say_error!("can't start a thread: {error}");
+            fail(format!("can't start a thread: {error}"));
             return ExitCode::FAILURE;
         }
     };
 
-    let connected = if args.wait_for_connection { runtime.block_on(shell.session.reach_server()) } else { Ok(()) };
+    let connected = if args.wait_for_connection { runtime.block_on(shell.session.await_server()) } else { Ok(()) };
     let good = connected.inspect_err(|failure| shell.fail("connect", failure)).is_ok()
-        && run_commands(&mut shell, &args.command, &runtime).inspect_err(|failure| shell.fail("", failure)) == Ok(true);
+        && run_commands(&mut shell, &args, settings.input, &runtime).inspect_err(|failure| shell.fail("", failure))
+            == Ok(true);
     runtime.block_on(shell.finish());
     if good && !print::has_failed() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
 /// Returns whether the last command succeeded.
-fn run_commands(shell: &mut Shell, command: &[String], runtime: &tokio::runtime::Runtime) -> Result<bool, Failure> {
-    if !command.is_empty() {
-        runtime.block_on(shell.single(&words::of_arguments(command)))
-    } else if std::io::stdin().is_terminal() {
-        terminal::run(shell, runtime)
-    } else {
-        script::run(shell, runtime)
+fn run_commands(shell: &mut Shell, args: &Args, input: Input, runtime: &Runtime) -> Result<bool, Failure> {
+    match input {
+        Input::Arguments => runtime.block_on(shell.single(&words::of_arguments(&args.command))),
+        Input::Script => script::run(shell, runtime, args.stop_on_error),
+        Input::Terminal => terminal::run(shell, runtime),
     }
 }
 

@@ -39,7 +39,7 @@ impl<'a> Pipeline<'a> {
     pub async fn receive(&mut self) -> Result<Option<(usize, Result<Response, ZkError>)>, Failure> {
         let mut losses = 0;
         while let Some((number, request, answer)) = self.sent.pop_front() {
-            match answer.wait().await {
+            match self.session.wait_for(answer.wait()).await {
                 Ok((_, response)) => return Ok(Some((number, Ok(response)))),
                 Err(RequestError::Refused(error)) => return Ok(Some((number, Err(error)))),
                 Err(RequestError::Lost) if losses < MAX_LOSSES => losses += 1,

@@ -1,13 +1,14 @@
 //! Commands from a pipe or a file.
 
 use super::failure::Failure;
+use super::print;
 use super::shell::{LineResult, Shell};
 use std::io::{self, BufRead as _};
 use tokio::runtime::Runtime;
 
 /// Runs the commands on standard input, one per line. Skips empty lines and those that begin with `#`. Returns whether
 /// the last command succeeded.
-pub fn run(shell: &mut Shell, runtime: &Runtime) -> Result<bool, Failure> {
+pub fn run(shell: &mut Shell, runtime: &Runtime, stops_on_error: bool) -> Result<bool, Failure> {
     let mut good = true;
     for (number, line) in (1..).zip(io::stdin().lock().split(b'\n')) {
         let line = line.map_err(|error| Failure::Rule(format!("can't read the script: {error}")))?;
@@ -28,9 +29,13 @@ pub fn run(shell: &mut Shell, runtime: &Runtime) -> Result<bool, Failure> {
 
         match runtime.block_on(shell.line(line)) {
             LineResult::Done => good = true,
-            LineResult::Failed => good = false,
+            LineResult::Failed | LineResult::Unconfirmed(_) => good = false,
             LineResult::Nothing => {}
             LineResult::Quit => break,
+        }
+        if stops_on_error && (!good || print::has_failed()) {
+            // The line itself may have a password.
+            return Err(Failure::Rule(format!("line {number} of the script has failed; no later line was run")));
         }
     }
     Ok(good)

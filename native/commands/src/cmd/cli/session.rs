@@ -1,9 +1,13 @@
 //! The client that the commands use: requests whose errors name the path.
 
 use super::failure::Failure;
+use super::notices::Notices;
+use crate::client::wait::Wait;
 use crate::client::{Events, Handle, Options, start};
+use std::cell::Cell;
+use std::pin::pin;
 use std::time::{Duration, Instant};
-use zebu_client::client::{ClientState, Credential, Ending, RequestError};
+use zebu_client::client::{ClientState, Credential, RequestError};
 use zebu_protocol::tree::path;
 use zebu_protocol::wire::client::{Request, Response};
 use zebu_protocol::wire::record::Stat;
@@ -17,6 +21,9 @@ pub struct Session {
     pub client: Handle,
     /// How it connects.
     pub options: Options,
+    notices: Notices,
+    /// Whether the present command has said what it waits for.
+    has_explained_wait: Cell<bool>,
 }
 
 /// Data and stat of a znode.
@@ -24,9 +31,28 @@ pub type Node = (Option<bytes::Bytes>, Stat);
 
 impl Session {
     /// Connects.
-    pub fn start(options: Options) -> (Session, Events) {
+    pub fn start(options: Options, notices: Notices) -> (Session, Events) {
         let (client, events) = start(options.clone());
-        (Session { client, options }, events)
+        (Session { client, options, notices, has_explained_wait: Cell::new(false) }, events)
+    }
+
+    /// Each command says at most once what it waits for.
+    pub fn begin_command(&self) {
+        self.has_explained_wait.set(false);
+    }
+
+    /// Waits for something that only a server can bring about. After two seconds, says what is in the way.
+    pub async fn wait_for<T>(&self, outcome: impl Future<Output = T>) -> T {
+        let mut outcome = pin!(outcome);
+        tokio::select! {
+            biased;
+            outcome = &mut outcome => return outcome,
+            wait = Wait::explain(&self.client, &self.options), if !self.has_explained_wait.get() => {
+                self.notices.wait(&wait);
+                self.has_explained_wait.set(true);
+            }
+        }
+        outcome.await
     }
 
     /// The state of the session.
@@ -49,7 +75,7 @@ impl Session {
 
     /// Closes the session.
     pub async fn close(&self) {
-        self.client.close(CLOSE_TIMEOUT).await;
+        self.wait_for(self.client.close(CLOSE_TIMEOUT)).await;
     }
 
     /// The server's path for one of the client's.
@@ -63,23 +89,19 @@ impl Session {
     pub fn failure(&self, error: RequestError, path: &str) -> Failure {
         match error {
             RequestError::Refused(error) => Failure::Refused(error, path.into()),
-            RequestError::Over(Ending::AuthFailed) if self.options.sasl.is_some() => {
-                Failure::NoAnswer(error, Vec::new())
-                    .with_note("check the credentials, and that the server has a SASL provider and JAAS file")
-            }
             other => Failure::NoAnswer(other, self.client.status().connect_errors),
         }
     }
 
     /// Sends a request. Errors name `path`.
     pub async fn ask(&self, path: &str, request: Request) -> Result<Response, Failure> {
-        let answer = self.client.request(request).await;
+        let answer = self.wait_for(self.client.request(request)).await;
         answer.map(|(_, response)| response).map_err(|error| self.failure(error, path))
     }
 
     /// Sends a request whose paths ignore the chroot.
     pub async fn ask_outside_chroot(&self, path: &str, request: Request) -> Result<Response, Failure> {
-        let answer = self.client.request_beside(request).await;
+        let answer = self.wait_for(self.client.request_beside(request)).await;
         answer.map(|(_, response)| response).map_err(|error| self.failure(error, path))
     }
 
@@ -91,11 +113,34 @@ impl Session {
         }
     }
 
+    /// Like [`Session::reach_server`], but ends as soon as it has said what it waits for.
+    pub async fn try_server(&self) -> Result<(), Failure> {
+        // Otherwise the request would explain its wait too.
+        self.has_explained_wait.set(true);
+        tokio::select! {
+            reached = self.reach_server() => reached,
+            wait = Wait::explain(&self.client, &self.options) => {
+                self.notices.wait(&wait);
+                Ok(())
+            }
+        }
+    }
+
+    /// Like [`Session::reach_server`], but waits for the whole timeout even if all servers refuse connections.
+    pub async fn await_server(&self) -> Result<(), Failure> {
+        match self.wait_for(tokio::time::timeout(self.options.timeout, self.client.settled())).await {
+            // The response shows that the logins were accepted.
+            Ok(()) => self.reach_server().await,
+            Err(_) => Err(self.failure(RequestError::NotServed, "")),
+        }
+    }
+
     /// Authenticates this session and all later ones.
     pub async fn authenticate(&mut self, credential: Credential) -> Result<(), Failure> {
         // Makes sure that there is a server to check the credentials.
         self.reach_server().await?;
-        self.client.authenticate(credential.clone()).await.map_err(|error| self.failure(error, ""))?;
+        let accepted = self.wait_for(self.client.authenticate(credential.clone())).await;
+        accepted.map_err(|error| self.failure(error, ""))?;
         self.options.credentials.push(credential);
         Ok(())
     }

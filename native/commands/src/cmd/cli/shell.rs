@@ -3,18 +3,23 @@
 use super::data_file::{STANDARD_STREAM, is_standard_input, is_standard_output};
 use super::events::{EventPrinter, Order, Printed};
 use super::failure::Failure;
+use super::members::read_members_file;
+use super::notices::Notices;
 use super::output::{Output, Text};
 use super::parse::{Parsed, UsageError, parse};
 use super::print;
+use super::remedy;
 use super::session::Session;
 use super::table::{self, Name};
 use super::values::wrong;
 use super::words::{self, Word};
 use crate::client::Options;
+use crate::client::route::{Route, Who};
 use crate::output::say_error;
 use serde_json::{Value, json};
 use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
+use zebu_client::client::HostPort;
 use zebu_protocol::error::ZkError;
 
 /// How often a command that waits for events looks at its session.
@@ -25,7 +30,7 @@ const HISTORY_SHOWN: usize = 11;
 const REDO_DEPTH: usize = 1;
 
 /// The result of a line.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub enum LineResult {
     /// Nothing was typed.
     Nothing,
@@ -33,6 +38,8 @@ pub enum LineResult {
     Done,
     /// The command failed and its error was printed.
     Failed,
+    /// A warning was printed in the terminal, and nothing was sent. [`Shell::send`] does that, if the user insists.
+    Unconfirmed(Parsed),
     /// The user wants to leave.
     Quit,
 }
@@ -43,8 +50,41 @@ pub struct Settings {
     pub json: bool,
     /// Whether `connect` waits for its session.
     pub waits_for_connection: bool,
-    /// Whether there is only one command. Standard input and output are then free for its data.
-    pub is_single: bool,
+    pub input: Input,
+}
+
+/// Where the commands come from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Input {
+    /// There is only one command. Standard input and output are then free for its data.
+    Arguments,
+    Script,
+    Terminal,
+}
+
+impl Settings {
+    fn is_single(self) -> bool {
+        self.input == Input::Arguments
+    }
+
+    fn notices(self) -> Notices {
+        if !self.json {
+            Notices::Text
+        } else if self.is_single() && !io::stderr().is_terminal() {
+            Notices::JsonWithoutWaits
+        } else {
+            Notices::Json
+        }
+    }
+
+    /// Prints an error to standard error.
+    pub fn fail(self, command: &str, failure: &Failure) {
+        if self.json {
+            say_error!("{}", json!({ "command": command, "error": failure.json() }));
+        } else {
+            say_error!("{failure}");
+        }
+    }
 }
 
 /// The kind of watch that a command has set.
@@ -58,6 +98,8 @@ enum Watch {
 pub struct Shell {
     pub session: Session,
     pub events: EventPrinter,
+    /// How the shell has started. Its `who` changes if `connect` leaves the operator's login behind.
+    route: Route,
     settings: Settings,
     prints_watches: bool,
     last_watch: Option<Watch>,
@@ -68,12 +110,13 @@ pub struct Shell {
 
 impl Shell {
     /// A shell whose client connects at once.
-    pub fn new(options: Options, settings: Settings) -> io::Result<Shell> {
-        let (session, events) = Session::start(options);
+    pub fn new(route: Route, options: Options, settings: Settings) -> io::Result<Shell> {
+        let (session, events) = Session::start(options, settings.notices());
         let events = EventPrinter::start(events, settings.json)?;
         Ok(Shell {
             session,
             events,
+            route,
             settings,
             prints_watches: true,
             last_watch: None,
@@ -100,13 +143,9 @@ impl Shell {
         }
     }
 
-    /// Prints an error to standard error.
+    /// Prints an error to standard error, with its remedy.
     pub fn fail(&self, command: &str, failure: &Failure) {
-        if self.settings.json {
-            say_error!("{}", json!({ "command": command, "error": failure.json() }));
-        } else {
-            say_error!("{failure}");
-        }
+        self.settings.fail(command, &remedy::add(failure.clone(), &self.session.options, &self.route.who));
     }
 
     fn print(&self, command: &str, text: Text, json: Value) {
@@ -123,7 +162,7 @@ impl Shell {
         match text {
             Text::Nothing => {}
             // A line break helps only readers of text, and would damage a binary file.
-            Text::Lines(data) if self.settings.is_single && is_binary(&data) => _ = print::exact(&data),
+            Text::Lines(data) if self.settings.is_single() && is_binary(&data) => _ = print::exact(&data),
             Text::Lines(text) => _ = print::line(&text),
             Text::Exact(data) => _ = print::exact(&data),
         }
@@ -207,6 +246,7 @@ impl Shell {
             }
         };
         let name = parsed.command.text();
+        self.session.begin_command();
         let result = match parsed.command.name {
             Name::Quit => return LineResult::Quit,
             Name::Redo => match self.to_redo(&parsed, depth) {
@@ -231,9 +271,40 @@ impl Shell {
             _ if self.closed || !self.session.state().is_alive() => {
                 Err(Failure::Rule("Not connected: the session has ended. Use \"connect\" to open a new one.".into()))
             }
-            _ => self.ask(&parsed).await,
+            _ => return self.review_and_send(parsed).await,
+        };
+        self.conclude(name, result).await
+    }
+
+    /// Warns of mistakes. Only a user in a terminal can be asked; elsewhere the command is sent all the same.
+    async fn review_and_send(&mut self, mut parsed: Parsed) -> LineResult {
+        let name = parsed.command.text();
+        if let Err(failure) = read_members_file(&mut parsed) {
+            return self.conclude(name, Err(failure)).await;
+        }
+        let is_superuser = matches!(self.route.who, Who::Operator(_));
+        let mistakes = match self.session.review(&parsed, is_superuser).await {
+            Ok(mistakes) => mistakes,
+            Err(failure) => return self.conclude(name, Err(failure)).await,
         };
 
+        for mistake in &mistakes {
+            self.settings.notices().warn(name, mistake);
+        }
+        if !mistakes.is_empty() && self.settings.input == Input::Terminal {
+            return LineResult::Unconfirmed(parsed);
+        }
+        self.send(&parsed).await
+    }
+
+    /// Runs a command that asks a server, without looking for mistakes.
+    pub async fn send(&mut self, parsed: &Parsed) -> LineResult {
+        let result = self.ask(parsed).await;
+        self.conclude(parsed.command.text(), result).await
+    }
+
+    /// Prints the result of a command.
+    async fn conclude(&self, name: &str, result: Result<Output, Failure>) -> LineResult {
         // An event comes before the result that shows its cause.
         self.events.flush().await;
         let failure = result.map_or_else(Some, |Output { text, json, failure }| {
@@ -244,16 +315,16 @@ impl Shell {
     }
 
     async fn ask(&mut self, parsed: &Parsed) -> Result<Output, Failure> {
-        if parsed.value("-f").is_some_and(is_standard_input) && !self.settings.is_single {
+        if parsed.value("-f").is_some_and(is_standard_input) && !self.settings.is_single() {
             return Err(wrong("-f - works only for a single command, since standard input has the commands here"));
         }
-        if parsed.value("-f") == Some("/dev/tty") && io::stdin().is_terminal() && !self.settings.is_single {
+        if parsed.value("-f") == Some("/dev/tty") && io::stdin().is_terminal() && !self.settings.is_single() {
             return Err(wrong("-f /dev/tty works only for a single command, since the terminal has the commands here"));
         }
         if parsed.value("-o").is_some_and(is_standard_output) && self.settings.json {
             return Err(wrong("-o - prints only the data, so it can't be combined with --json"));
         }
-        if parsed.named("data") == Some(STANDARD_STREAM) && self.settings.is_single && !self.settings.json {
+        if parsed.named("data") == Some(STANDARD_STREAM) && self.settings.is_single() && !self.settings.json {
             say_error!("the data is the text \"-\"; to read it from standard input, use -f -");
         }
 
@@ -323,17 +394,42 @@ impl Shell {
             options.to =
                 text.parse().map_err(|error: zebu_client::client::HostError| Failure::Rule(error.to_string()))?;
         }
+        self.keep_operator_at_home(&mut options);
         self.close().await;
         let to = options.to.to_string();
-        let (session, events) = Session::start(options);
+        let (session, events) = Session::start(options, self.settings.notices());
         self.session = session;
         self.closed = false;
         self.events.order(Order::Follow(events));
 
         if self.settings.waits_for_connection {
-            self.session.reach_server().await?;
+            self.session.await_server().await?;
         }
         Ok(Output::quiet(json!({ "server": to })))
+    }
+
+    /// The user has never typed the operator's password, so it goes only to the servers of its `zoo.cfg`.
+    fn keep_operator_at_home(&mut self, options: &mut Options) {
+        let is_member = |host: &HostPort| self.route.servers.hosts.contains(host);
+        if !matches!(self.route.who, Who::Operator(_)) || options.to.hosts.iter().all(is_member) {
+            return;
+        }
+
+        options.credentials.retain(|credential| !self.route.credentials.contains(credential));
+        options.sasl = None;
+        self.route.who = Who::Anonymous;
+        if self.settings.input == Input::Terminal && !self.settings.json {
+            say_error!("The operator's login is not used any more, since it is only for {}.", self.route.servers);
+        }
+    }
+
+    /// Tells the user in a terminal about a login that the command line doesn't show.
+    pub fn greet(&self) {
+        if let Who::Operator(file) = &self.route.who
+            && !self.settings.json
+        {
+            say_error!("Logged in as the operator, with {}. No ACL holds this session back.", file.display());
+        }
     }
 
     pub fn prompt(&self) -> String {

@@ -25,12 +25,13 @@ type LineEditor = Editor<Helper, FileHistory>;
 /// Reads commands from the terminal until the user leaves. Returns whether the last one succeeded.
 pub fn run(shell: &mut Shell, runtime: &Runtime) -> Result<bool, Failure> {
     let mut editor = new_editor(shell)?;
+    shell.greet();
     let file = history_file();
     if let Some(file) = &file {
         // There is no file on the first run.
         let _ = editor.load_history(file);
     }
-    if let Ok(Err(failure)) = runtime.block_on(tokio::time::timeout(PROMPT_WAIT, shell.session.reach_server())) {
+    if let Err(failure) = runtime.block_on(shell.session.try_server()) {
         shell.fail("connect", &failure);
     }
 
@@ -71,7 +72,7 @@ fn read_commands(editor: &mut LineEditor, shell: &mut Shell, runtime: &Runtime) 
             // Ctrl-C discards the line.
             Err(ReadlineError::Interrupted) => continue,
             Err(ReadlineError::Eof) => return Ok(good),
-            Err(error) => return Err(Failure::Rule(format!("can't read from the terminal: {error}"))),
+            Err(error) => return Err(unreadable(&error)),
         };
 
         // Pasted text arrives in one piece.
@@ -80,12 +81,13 @@ fn read_commands(editor: &mut LineEditor, shell: &mut Shell, runtime: &Runtime) 
                 // Only fails for histories that are written to a file at once.
                 let _ = editor.add_history_entry(line);
             }
-            match runtime.block_on(until_interrupted(shell, line)) {
+            match run_line(editor, shell, runtime, line)? {
                 Some(LineResult::Done) => good = true,
                 Some(LineResult::Failed) => good = false,
                 Some(LineResult::Nothing) => {}
                 Some(LineResult::Quit) => return Ok(good),
-                None => {
+                // The lines that wait may rely on this one.
+                Some(LineResult::Unconfirmed(_)) | None => {
                     good = false;
                     discard_waiting_lines(editor, shell)?;
                     break;
@@ -95,14 +97,46 @@ fn read_commands(editor: &mut LineEditor, shell: &mut Shell, runtime: &Runtime) 
     }
 }
 
+/// Runs a line, and asks the user after a warning. `None` after Ctrl-C.
+fn run_line(
+    editor: &mut LineEditor,
+    shell: &mut Shell,
+    runtime: &Runtime,
+    line: &str,
+) -> Result<Option<LineResult>, Failure> {
+    let mut result = runtime.block_on(until_interrupted(shell.line(line)));
+    if let Some(LineResult::Unconfirmed(command)) = &result
+        && is_confirmed(editor)?
+    {
+        result = runtime.block_on(until_interrupted(shell.send(command)));
+    }
+
+    let reason = match &result {
+        None => "interrupted; requests that were sent may still be executed",
+        Some(LineResult::Unconfirmed(_)) => "nothing was sent",
+        Some(LineResult::Done | LineResult::Failed | LineResult::Nothing | LineResult::Quit) => return Ok(result),
+    };
+    shell.fail("", &Failure::Rule(reason.into()));
+    Ok(result)
+}
+
+fn is_confirmed(editor: &mut LineEditor) -> Result<bool, Failure> {
+    match editor.readline("Send it anyway? [y/N] ") {
+        Ok(answer) => Ok(matches!(answer.trim().to_ascii_lowercase().as_str(), "y" | "yes")),
+        Err(ReadlineError::Interrupted | ReadlineError::Eof) => Ok(false),
+        Err(error) => Err(unreadable(&error)),
+    }
+}
+
+fn unreadable(error: &ReadlineError) -> Failure {
+    Failure::Rule(format!("can't read from the terminal: {error}"))
+}
+
 /// Ctrl-C ends a long command, and keeps the session. The result is `None` then.
-async fn until_interrupted(shell: &mut Shell, line: &str) -> Option<LineResult> {
+async fn until_interrupted(command: impl Future<Output = LineResult>) -> Option<LineResult> {
     tokio::select! {
-        result = shell.line(line) => Some(result),
-        Ok(()) = tokio::signal::ctrl_c() => {
-            shell.fail("", &Failure::Rule("interrupted; requests that were sent may still be executed".into()));
-            None
-        }
+        result = command => Some(result),
+        Ok(()) = tokio::signal::ctrl_c() => None,
     }
 }
 

@@ -1,6 +1,8 @@
 //! Runs a recipe's state machine with a real client.
 
+use crate::client::wait::Wait;
 use crate::client::{Events, Handle, Incoming, Options, start};
+use crate::output::say_error;
 use std::collections::VecDeque;
 use std::time::Duration;
 use tokio::time::sleep_until;
@@ -8,7 +10,7 @@ use zebu_client::client::{Answer, ClientEvent, ClientState, Ending, RequestError
 use zebu_client::recipe::{Event, Output, Recipe, RecipeCommand, Spec};
 use zebu_protocol::time::Instant;
 use zebu_server::support::clock::Clock;
-use zebu_server::support::entropy;
+use zebu_server::support::{entropy, task};
 
 /// A running recipe and its client.
 pub struct Drive {
@@ -29,6 +31,7 @@ impl Drive {
     /// Connects and starts the recipe.
     pub fn start(spec: Spec, me: &str, options: Options) -> Drive {
         let (client, events) = start(options.clone());
+        task::spawn(explain_slow_start(client.clone(), options.clone()));
         Drive {
             recipe: Recipe::new(spec, me, entropy::seed()),
             options,
@@ -149,6 +152,14 @@ impl Drive {
         if ending == Ending::Expired && !self.recipe.is_over() {
             (self.client, self.events) = start(self.options.clone());
         }
+    }
+}
+
+/// Before the first session, a recipe has no event that would tell its user anything.
+async fn explain_slow_start(client: Handle, options: Options) {
+    tokio::select! {
+        () = client.settled() => {}
+        wait = Wait::explain(&client, &options) => say_error!("{wait}"),
     }
 }
 
