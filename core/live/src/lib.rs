@@ -18,4 +18,5 @@ pub mod locks;
 pub mod members;
 pub mod standing;
 pub mod unknown;
+pub mod view;
 pub mod znodes;

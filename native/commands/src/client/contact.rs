@@ -42,6 +42,10 @@ pub struct Counters {
     pub sync_ms: Option<u64>,
     /// A leader's proposals minus its commits. Those that an earlier leadership has left open stay in it.
     pub uncommitted: Option<i64>,
+    pub voters: Option<u64>,
+    /// How many servers a leader has in sync.
+    pub synced_followers: Option<u64>,
+    pub synced_observers: Option<u64>,
 }
 
 impl Counters {
@@ -52,6 +56,9 @@ impl Counters {
             syncs: figure("cnt_sync_processor_queue_flush_time_ms"),
             sync_ms: figure("sum_sync_processor_queue_flush_time_ms"),
             uncommitted: signed("proposal_count").zip(signed("commit_count")).map(|(all, done)| all.wrapping_sub(done)),
+            voters: figure("quorum_size"),
+            synced_followers: figure("synced_followers"),
+            synced_observers: figure("synced_observers"),
         }
     }
 

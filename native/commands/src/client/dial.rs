@@ -25,6 +25,8 @@ const MAX_LONG_RESPONSE: u64 = 64 << 20;
 
 const REFUSED: &str = "connection refused; is the server running?";
 
+const HANDSHAKE_FAILED: &str = "TLS handshake failed";
+
 /// A TCP connection with or without TLS.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
@@ -84,10 +86,15 @@ pub fn is_refusal(error: &ConnectError) -> bool {
     matches!(error, ConnectError::Unreachable(why) if why == REFUSED)
 }
 
+/// Whether one side has refused the other's certificate, or doesn't speak TLS.
+pub fn is_failed_handshake(error: &ConnectError) -> bool {
+    matches!(error, ConnectError::Unreachable(why) if why.starts_with(HANDSHAKE_FAILED))
+}
+
 /// Classifies a connection error. A failed TLS handshake would fail again.
 pub fn connect_error(error: &io::Error) -> ConnectError {
     match error.kind() {
-        io::ErrorKind::InvalidData => ConnectError::Unreachable(format!("TLS handshake failed: {error}")),
+        io::ErrorKind::InvalidData => ConnectError::Unreachable(format!("{HANDSHAKE_FAILED}: {error}")),
         _ => ConnectError::Broken(error.to_string()),
     }
 }
@@ -139,7 +146,7 @@ async fn ask_word(host: HostPort, tls: Option<ClientTls>, word: &str, most: u64)
     };
     match ask.await {
         // Some servers close the connection without the end that TCP or TLS expects.
-        Err(error) if response.is_empty() => Err(ConnectError::Broken(error.to_string())),
+        Err(error) if response.is_empty() => Err(connect_error(&error)),
         _ => Ok(String::from_utf8_lossy(&response).into_owned()),
     }
 }

@@ -17,6 +17,7 @@ pub mod http;
 pub mod identity;
 pub mod login;
 pub mod own_server;
+pub mod roster;
 pub mod route;
 mod run;
 pub mod server_status;

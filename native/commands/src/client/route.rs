@@ -155,6 +155,11 @@ impl Route {
         }
     }
 
+    /// The settings for a session at this one server.
+    pub fn options_at(&self, address: &HostPort) -> Options {
+        Options { to: ConnectString { hosts: vec![address.clone()], chroot: Default::default() }, ..self.options() }
+    }
+
     /// The header `Authorization` for an AdminServer.
     pub fn authorization(&self) -> Result<HeaderValue, HeaderError> {
         login::authorization(&self.credentials, self.sasl.as_ref())

@@ -1,6 +1,6 @@
 //! The status of one server, from the four-letter words `srvr` and `mntr`.
 
-use super::four_letter_word;
+use super::dial::{four_letter_word, is_failed_handshake};
 use super::time_limit::timeout;
 use std::fmt;
 use std::str::FromStr;
@@ -70,21 +70,6 @@ pub enum StatusError {
 }
 
 impl ServerStatus {
-    /// Asks a server.
-    ///
-    /// # Errors
-    /// There is no valid answer in time.
-    pub async fn ask(host: HostPort, tls: Option<ClientTls>, limit: Duration) -> Result<ServerStatus, StatusError> {
-        let status = ServerStatus::ask_briefly(host.clone(), tls.clone(), limit).await?;
-        Ok(ServerStatus { sessions: ServerStatus::ask_sessions(host, tls, limit).await, ..status })
-    }
-
-    /// The number of sessions. Many servers only allow `srvr`, so a failure of `mntr` is no error.
-    pub async fn ask_sessions(host: HostPort, tls: Option<ClientTls>, limit: Duration) -> Option<u64> {
-        let mntr = timeout(limit, four_letter_word(host, tls, "mntr")).await.ok()?.ok()?;
-        mntr.lines().find_map(|line| line.strip_prefix("zk_global_sessions")?.trim().parse().ok())
-    }
-
     /// Whether the program is any version of Zebu.
     pub fn is_zebu(&self) -> bool {
         self.version.contains("zebu")
@@ -184,6 +169,29 @@ impl fmt::Display for Role {
             Role::Standalone => "standalone",
             Role::ReadOnly => "read-only",
         })
+    }
+}
+
+impl StatusError {
+    /// Whether it shows a wrong port or certificate, and no server that is down.
+    pub fn is_mistake(&self) -> bool {
+        match self {
+            StatusError::Connect(error) => is_failed_handshake(error),
+            StatusError::Unexpected => true,
+            StatusError::Timeout
+            | StatusError::NotServing
+            | StatusError::SteppedAside(_)
+            | StatusError::NotAllowed
+            | StatusError::NoAnswer => false,
+        }
+    }
+
+    /// Whether it comes from a server that runs.
+    pub fn is_answer(&self) -> bool {
+        match self {
+            StatusError::NotServing | StatusError::SteppedAside(_) | StatusError::NotAllowed => true,
+            StatusError::Connect(_) | StatusError::Timeout | StatusError::NoAnswer | StatusError::Unexpected => false,
+        }
     }
 }
 

@@ -13,7 +13,8 @@ use std::fs;
 use std::net::UdpSocket;
 use std::path::{Path, PathBuf};
 use tracing::debug;
-use zebu_config_file::members::{server_lines, stands_alone};
+use zebu_config_file::members::{ensemble, server_lines, stands_alone};
+use zebu_protocol::config::Ensemble;
 use zebu_protocol::id::ServerId;
 
 /// The ports of a server, its certificates, and the other members.
@@ -25,6 +26,8 @@ pub struct Endpoints {
     pub id: Option<ServerId>,
     /// The members. Empty for a standalone server.
     pub servers: BTreeMap<ServerId, ServerLine>,
+    /// The same members, with their groups and weights. `None` without members.
+    pub ensemble: Option<Ensemble>,
     /// The plain client port.
     pub plain: Option<Endpoint>,
     /// The client port for TLS. With `client.portUnification`, it may be the plain one.
@@ -71,7 +74,7 @@ impl Endpoints {
         let keys = &mut Keys::new(&file, &entries);
 
         let data_dir = locate(&file, &parse::data_dir(keys)?);
-        let servers = listed_servers(&file, keys)?;
+        let (servers, ensemble) = listed_servers(&file, keys)?;
         let id = if servers.len() > 1 || !stands_alone(keys, &servers)? {
             stored_id(&data_dir).or_else(|| local_member(&servers, keys))
         } else {
@@ -97,6 +100,7 @@ impl Endpoints {
             stores: Stores::read(&file, keys, "ssl", needs_certificate)?,
             admin: observation::admin(keys)?,
             admin_stores: admin_stores(&file, keys)?,
+            ensemble: if servers.is_empty() { None } else { Some(ensemble) },
             servers,
             file: file.clone(),
         })
@@ -151,11 +155,13 @@ fn locate(zoo_cfg: &Path, path: &Path) -> PathBuf {
     if beside.exists() { beside } else { path.into() }
 }
 
-fn listed_servers(file: &Path, keys: &mut Keys<'_>) -> Result<BTreeMap<ServerId, ServerLine>, ConfigError> {
-    match membership::dynamic_file(file, keys)? {
-        Some(members) => Ok(members.servers),
-        None => server_lines(keys),
+fn listed_servers(file: &Path, keys: &mut Keys<'_>) -> Result<(BTreeMap<ServerId, ServerLine>, Ensemble), ConfigError> {
+    if let Some(members) = membership::dynamic_file(file, keys)? {
+        return Ok((members.servers, members.ensemble));
     }
+    let servers = server_lines(keys)?;
+    let ensemble = ensemble(file, keys, &servers)?;
+    Ok((servers, ensemble))
 }
 
 /// The id in `myid`, also if it is not in the list. Most users may not read that file.

@@ -1,21 +1,21 @@
 //! `zebu status --can-stop`: whether the ensemble keeps its quorum without one of its servers.
 
-use super::ensemble::EnsembleStatus;
+use super::health;
 use crate::client::Options;
 use crate::client::contact::Contact;
 use crate::client::examination::{Examination, concern_of};
-use crate::client::identity::{self, Identity};
-use crate::client::server_status::{ServerStatus, StatusError};
+use crate::client::identity;
+use crate::client::roster::{GivenServer, MemberStatus, Roster};
+use crate::client::route::Route;
+use crate::client::server_status::StatusError;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 use zebu_client::client::HostPort;
-use zebu_live::health::{Caveat, Concern, StopVerdict};
+use zebu_live::health::{Caveat, Concern, ServerConcern, StopVerdict};
 use zebu_protocol::config::Ensemble;
 use zebu_protocol::id::ServerId;
-use zebu_server::support::task;
-use zebu_server::tls::ClientTls;
 
 /// The server to stop, as the user has named it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,6 +26,19 @@ pub enum NamedServer {
     Address(HostPort),
 }
 
+/// Why the question makes no sense.
+#[derive(Debug, thiserror::Error)]
+pub enum QuestionError {
+    #[error("server {0} is no member of this ensemble")]
+    NoMember(ServerId),
+    #[error("can't tell which member {0} is; give its id, as in --can-stop=2")]
+    UnknownAddress(HostPort),
+    #[error("{0} and {1} both have the id {2}; list each server of one ensemble once")]
+    SameId(HostPort, HostPort, ServerId),
+    #[error("no server is listed")]
+    NoServer,
+}
+
 /// The answer.
 pub struct CanStop {
     server: String,
@@ -33,19 +46,20 @@ pub struct CanStop {
     caveats: Vec<Caveat>,
     /// Whether it isn't "yes", but waiting can't make it better.
     pub is_lasting: bool,
+    /// Whether no server has answered.
+    is_silent: bool,
 }
 
-/// The servers that are asked.
-pub struct Inquiry {
-    pub tls: Option<ClientTls>,
+/// How the question is asked.
+#[derive(Clone, Copy)]
+pub struct Inquiry<'a> {
+    pub route: &'a Route,
     pub limit: Duration,
     /// Whether to make one write.
     pub probes: bool,
-    /// Whether the user has given the addresses. A server that refuses the default one may listen elsewhere.
-    pub has_addresses: bool,
+    /// Whether a refused connection shows that a server is down even if no server answers. It may be a wrong port.
+    pub trusts_refusal: bool,
 }
-
-type Found = BTreeMap<ServerId, (HostPort, Result<ServerStatus, StatusError>)>;
 
 impl std::str::FromStr for NamedServer {
     type Err = String;
@@ -59,226 +73,197 @@ impl std::str::FromStr for NamedServer {
     }
 }
 
-impl Inquiry {
-    /// Asks each server for its status.
-    ///
-    /// # Errors
-    /// A task has failed.
-    pub async fn status(&self, hosts: &[HostPort]) -> Result<EnsembleStatus, String> {
-        let ask = |host: &HostPort| task::spawn(ServerStatus::ask(host.clone(), self.tls.clone(), self.limit));
-        let asked: Vec<_> = hosts.iter().map(|host| (host.clone(), ask(host))).collect();
-
-        let mut servers = Vec::new();
-        for (host, status) in asked {
-            servers.push((host, status.await.map_err(|error| error.to_string())?));
-        }
-        Ok(EnsembleStatus { servers })
-    }
-
-    /// The answer, and the status on which it rests.
+impl Inquiry<'_> {
+    /// The answer, and the roster on which it rests.
     ///
     /// # Errors
     /// The target is no member, or the servers belong to different ensembles.
-    pub async fn can_stop(
-        &self,
-        target: &NamedServer,
-        hosts: &[HostPort],
-    ) -> Result<(EnsembleStatus, CanStop), String> {
-        let mut status = self.status(hosts).await?;
-        let mut answer = self.judge(target, &status).await?;
+    pub async fn can_stop(&self, target: &NamedServer) -> Result<(Roster, CanStop), QuestionError> {
+        let mut roster = Roster::ask(self.route, self.limit).await;
+        let mut answer = self.judge(target, &roster).await?;
 
         // It may be in an election that is about to end.
         if answer.verdict == StopVerdict::AlreadyOut {
             tokio::time::sleep(self.limit).await;
-            status = self.status(hosts).await?;
-            answer = self.judge(target, &status).await?;
+            roster = Roster::ask(self.route, self.limit).await;
+            answer = self.judge(target, &roster).await?;
         }
-        Ok((status, answer))
+        Ok((roster, answer))
     }
 
-    /// Finds the members, also those that are not listed, and judges.
-    async fn judge(&self, target: &NamedServer, listed: &EnsembleStatus) -> Result<CanStop, String> {
-        let name = match (target, listed.servers.first()) {
-            (NamedServer::Id(id), _) => format!("server {id}"),
-            (NamedServer::Address(address), _) | (NamedServer::First, Some((address, _))) => address.to_string(),
-            (NamedServer::First, None) => return Err("no server is listed".into()),
-        };
-        let (mut found, members) = self.identify(listed).await?;
-        let Some(members) = members else {
-            let is_out = self.is_out_without_members(target, listed).await;
-            let verdict = if is_out { StopVerdict::AlreadyOut } else { StopVerdict::NoMembers };
-            // The servers allow neither `conf` nor a session, and only a restart can change that.
-            let is_lasting = listed.looks_whole();
-            return Ok(CanStop { server: name, verdict, caveats: Vec::new(), is_lasting });
+    async fn judge(&self, target: &NamedServer, roster: &Roster) -> Result<CanStop, QuestionError> {
+        check_ids(&roster.given)?;
+        let first = roster.given.first().ok_or(QuestionError::NoServer)?;
+        let name = match target {
+            NamedServer::Id(id) => format!("server {id}"),
+            NamedServer::Address(address) => address.to_string(),
+            NamedServer::First => first.address.to_string(),
         };
 
-        place_by_configuration(&mut found, &members, listed, self.tls.is_some());
-        let silent = self.find_unlisted(&mut found, &members, listed).await;
-        // The user may know a server by another address than its line does.
-        place_the_rest(&mut found, &members, listed);
-        for (id, server) in silent {
-            found.entry(id).or_insert(server);
+        let is_silent = !health::has_any_answer(roster);
+        let unknown = CanStop {
+            server: name,
+            verdict: StopVerdict::NoMembers,
+            caveats: Vec::new(),
+            is_lasting: false,
+            is_silent,
+        };
+        if is_silent && !self.trusts_refusal {
+            return Ok(unknown);
         }
 
-        let id = match target {
-            // `conf` calls a standalone server 0.
-            NamedServer::Id(ServerId(0)) if members.members().count() == 1 => {
-                members.voters().next().unwrap_or(ServerId(0))
+        let Some(members) = &roster.ensemble else {
+            if self.is_out_without_members(target, &roster.given).await {
+                return Ok(CanStop { verdict: StopVerdict::AlreadyOut, ..unknown });
             }
-            NamedServer::Id(id) if members.member(*id).is_none() => {
-                return Err(format!("{name} is no member of this ensemble"));
-            }
-            NamedServer::Id(id) => *id,
-            NamedServer::First | NamedServer::Address(_) => {
-                let mut matches = found.iter().filter(|(_, (address, _))| address.to_string() == name);
-                *matches.next().ok_or(format!("can't tell which member {name} is; give its id, as in --can-stop=2"))?.0
-            }
+            // The servers allow neither `conf` nor a session, and only a restart can change that.
+            return Ok(CanStop { is_lasting: health::looks_whole(&roster.given), ..unknown });
         };
 
-        let evidence = self.examination(&found, members).run().await;
-        let verdict = evidence.can_stop(id);
-        let place = found.get(&id).map(|(address, _)| format!(" ({address})")).unwrap_or_default();
-        Ok(CanStop {
-            server: format!("server {id}{place}"),
-            caveats: evidence.caveats(&verdict),
-            is_lasting: verdict.is_lasting(),
-            verdict,
-        })
+        let id = match target {
+            NamedServer::Id(id) => member_with_id(*id, members)?,
+            NamedServer::Address(address) => member_at(address, roster)?,
+            NamedServer::First => member_at(&first.address, roster)?,
+        };
+        Ok(self.examine(id, roster).await)
+    }
+
+    async fn examine(&self, id: ServerId, roster: &Roster) -> CanStop {
+        let evidence = self.examination(roster).run().await;
+        let mut verdict = evidence.can_stop(id);
+        if verdict == StopVerdict::AlreadyOut && may_work_unseen(id, roster) {
+            let unseen =
+                roster.unknown().into_iter().map(|server| ServerConcern { server, concern: Concern::NotFound });
+            verdict = StopVerdict::Unchecked(unseen.collect());
+        }
+
+        let server = match roster.members.get(&id).and_then(|member| member.address.as_ref()) {
+            Some(address) => format!("server {id} ({address})"),
+            None => format!("server {id}"),
+        };
+        let (caveats, is_lasting) = (evidence.caveats(&verdict), verdict.is_lasting());
+        CanStop { server, verdict, caveats, is_lasting, is_silent: false }
     }
 
     /// Whether the target is down or has no leader, if no server tells the members.
-    async fn is_out_without_members(&self, target: &NamedServer, listed: &EnsembleStatus) -> bool {
-        let are_all_out = listed.servers.len() > 1 && listed.servers.iter().all(|(_, status)| is_out(status));
+    async fn is_out_without_members(&self, target: &NamedServer, given: &[GivenServer]) -> bool {
+        let is_out = |server: &GivenServer| server.status.as_ref().is_err_and(|error| concern_of(error).is_fault());
         let server = match target {
-            NamedServer::First => listed.servers.first(),
-            NamedServer::Address(wanted) => listed.servers.iter().find(|(address, _)| address == wanted),
-            NamedServer::Id(_) => return are_all_out,
+            NamedServer::First => given.first(),
+            NamedServer::Address(wanted) => given.iter().find(|server| server.address == *wanted),
+            NamedServer::Id(_) => return given.len() > 1 && given.iter().all(is_out),
         };
-        let Some((address, Err(error))) = server else { return false };
+        let Some(GivenServer { address, status: Err(error), .. }) = server else { return false };
 
         match concern_of(error) {
-            Concern::Down => self.has_addresses,
+            Concern::Down => self.trusts_refusal,
             Concern::SteppedAside(_) => true,
             // Apache's leader with `leaderServes=no` gives the same answer, so only its followers can tell.
-            Concern::NoLeader if listed.servers.len() > 1 => listed.servers.iter().all(|(_, status)| status.is_err()),
-            Concern::NoLeader => identity::ask_checkup(address, self.tls.clone(), self.limit).await.is_some(),
+            Concern::NoLeader if given.len() > 1 => given.iter().all(|server| server.status.is_err()),
+            Concern::NoLeader => identity::ask_checkup(address, self.route.tls.clone(), self.limit).await.is_some(),
             _ => false,
         }
     }
 
-    async fn identity(&self, address: &HostPort) -> Option<Identity> {
-        // The table already says why a server doesn't answer.
-        Identity::at_client_port(address, Options::to(address, self.tls.clone()), self.limit).await.ok()
-    }
-
-    async fn identify(&self, listed: &EnsembleStatus) -> Result<(Found, Option<Ensemble>), String> {
-        // While a server is added by restarts, the lists have no versions.
-        let rank = |members: &Ensemble| (members.version(), members.members().count());
-        let (mut found, mut newest) = (Found::new(), None::<Ensemble>);
-        for (address, status) in
-            listed.servers.iter().filter(|(_, status)| matches!(status, Ok(_) | Err(StatusError::NotAllowed)))
-        {
-            let Some(Identity { id, members, .. }) = self.identity(address).await else { continue };
-            if let Some((other, _)) = found.insert(id, (address.clone(), status.clone())) {
-                return Err(format!(
-                    "{other} and {address} both have the id {id}; list each server of one ensemble once"
-                ));
-            }
-            newest = [newest, members].into_iter().flatten().max_by_key(rank);
-        }
-
-        // A Zebu server that takes no session still tells its voters, but not their addresses.
-        if let (None, Some((address, _))) = (&newest, found.values().next()) {
-            let checkup = identity::ask_checkup(address, self.tls.clone(), self.limit).await;
-            return Ok((found, checkup.and_then(|checkup| checkup.voters.first()?.ensemble())));
-        }
-        Ok((found, newest))
-    }
-
-    /// Tries the address in a member's line, and its host with the ports of the listed servers. Returns the members that
-    /// give no status at the address in their line.
-    async fn find_unlisted(&self, found: &mut Found, members: &Ensemble, listed: &EnsembleStatus) -> Found {
-        let mut silent = Found::new();
-        for (id, member) in members.members() {
-            let configured = identity::client_address(member, self.tls.is_some());
-            let guessed = listed
-                .servers
-                .iter()
-                .filter_map(|(known, _)| Some(HostPort { host: identity::host(member)?, port: known.port }));
-
-            for address in configured.clone().into_iter().chain(guessed) {
-                if found.contains_key(&id) || listed.servers.iter().any(|(known, _)| *known == address) {
-                    continue;
-                }
-                let status = ServerStatus::ask_briefly(address.clone(), self.tls.clone(), self.limit).await;
-                if status.is_ok() && self.identity(&address).await.is_some_and(|identity| identity.id == id) {
-                    found.insert(id, (address, status));
-                } else if status.is_err() && Some(&address) == configured.as_ref() {
-                    silent.insert(id, (address, status));
-                }
+    fn examination(&self, roster: &Roster) -> Examination {
+        let mut servers = BTreeMap::new();
+        for (id, member) in &roster.members {
+            if let Some(contact) = self.contact(member) {
+                servers.insert(*id, contact);
             }
         }
-        silent
+        // The servers' lists may differ, so a given server may be a voter for some of them.
+        for GivenServer { address, status, id, .. } in &roster.given {
+            if let (Some(id), Ok(_)) = (id, status) {
+                servers.entry(*id).or_insert_with(|| Ok(Contact::at(address.clone(), self.route.tls.clone())));
+            }
+        }
+
+        let probes = if self.probes { self.places_for_probe(roster) } else { Vec::new() };
+        Examination { members: roster.ensemble.clone(), servers, limit: self.limit, probes }
     }
 
-    fn examination(&self, found: &Found, members: Ensemble) -> Examination {
-        let contact = |(address, status): &(HostPort, Result<ServerStatus, StatusError>)| match status {
-            Ok(_) => Ok(Contact::at(address.clone(), self.tls.clone())),
+    /// How to ask a member, or why it can't be asked. `None` if its address is unknown.
+    fn contact(&self, member: &MemberStatus) -> Option<Result<Contact, Concern>> {
+        Some(match member.status.as_ref()? {
+            Ok(_) => Ok(Contact::at(member.address.clone()?, self.route.tls.clone())),
+            // The other servers have it, so only the way from here is closed.
+            Err(StatusError::Connect(_)) if member.presence.is_present() => Err(Concern::NoAnswer),
             Err(error) => Err(concern_of(error)),
-        };
-        let mut serving: Vec<_> =
-            found.values().filter_map(|(address, status)| Some((address, status.as_ref().ok()?))).collect();
-        serving.sort_by_key(|(_, status)| !status.role.leads());
-        let probes = serving.iter().map(|(address, _)| Options::to(address, self.tls.clone()));
-
-        Examination {
-            members: Some(members),
-            servers: found.iter().map(|(id, server)| (*id, contact(server))).collect(),
-            limit: self.limit,
-            probes: if self.probes { probes.collect() } else { Vec::new() },
-        }
+        })
     }
-}
 
-fn is_out(status: &Result<ServerStatus, StatusError>) -> bool {
-    status.as_ref().is_err_and(|error| concern_of(error).is_fault())
-}
-
-fn unplaced<'a>(found: &Found, listed: &'a EnsembleStatus) -> Vec<&'a (HostPort, Result<ServerStatus, StatusError>)> {
-    listed.servers.iter().filter(|(address, _)| found.values().all(|(known, _)| known != address)).collect()
-}
-
-/// A server that doesn't serve can't tell its id, but the configuration may have its address, or only one such host.
-fn place_by_configuration(found: &mut Found, members: &Ensemble, listed: &EnsembleStatus, has_tls: bool) {
-    for server in unplaced(found, listed) {
-        let has_address = members
-            .members()
-            .filter(|(_, member)| identity::client_address(member, has_tls).as_ref() == Some(&server.0));
-        let has_host = members.members().filter(|(_, member)| identity::host(member).as_ref() == Some(&server.0.host));
-        for matches in [has_address.collect::<Vec<_>>(), has_host.collect()] {
-            if let [(id, _)] = matches[..] {
-                found.entry(id).or_insert_with(|| server.clone());
+    /// The servers that serve, beginning with the leader.
+    fn places_for_probe(&self, roster: &Roster) -> Vec<Options> {
+        let mut serving = Vec::new();
+        for member in roster.members.values() {
+            if let (Some(address), Some(Ok(status))) = (&member.address, &member.status) {
+                serving.push((address, status.role));
             }
         }
+        serving.sort_by_key(|(_, role)| !role.leads());
+        serving.into_iter().map(|(address, _)| self.route.options_at(address)).collect()
     }
 }
 
-/// If all members are listed, the servers that are left are the members that are left.
-fn place_the_rest(found: &mut Found, members: &Ensemble, listed: &EnsembleStatus) {
-    let ids: Vec<ServerId> = members.members().map(|(id, _)| id).filter(|id| !found.contains_key(id)).collect();
-    let rest = unplaced(found, listed);
-
-    // Among several, it must not matter which is which.
-    let are_alike = rest.iter().all(|(_, status)| is_out(status)) && ids.iter().all(|id| members.is_voter(*id));
-    if ids.len() == rest.len() && (ids.len() == 1 || are_alike) {
-        found.extend(ids.into_iter().zip(rest.into_iter().cloned()));
+fn check_ids(given: &[GivenServer]) -> Result<(), QuestionError> {
+    for (index, server) in given.iter().enumerate() {
+        if let Some(id) = server.id
+            && let Some(other) = given[..index].iter().find(|other| other.id == Some(id))
+        {
+            return Err(QuestionError::SameId(other.address.clone(), server.address.clone(), id));
+        }
     }
+    Ok(())
+}
+
+fn member_with_id(id: ServerId, members: &Ensemble) -> Result<ServerId, QuestionError> {
+    match members.members().collect::<Vec<_>>()[..] {
+        // `conf` calls a standalone server 0.
+        [(only, _)] if id == ServerId(0) => Ok(only),
+        _ if members.member(id).is_some() => Ok(id),
+        _ => Err(QuestionError::NoMember(id)),
+    }
+}
+
+fn member_at(address: &HostPort, roster: &Roster) -> Result<ServerId, QuestionError> {
+    let given = roster.given.iter().find(|server| server.address == *address).and_then(|server| server.id);
+    let found = roster.members.iter().find(|(_, member)| member.address.as_ref() == Some(address));
+    given.or(found.map(|(id, _)| *id)).ok_or_else(|| QuestionError::UnknownAddress(address.clone()))
+}
+
+/// Whether a server that seems to be out may work with members that can't be asked. A firewall can refuse connections
+/// to it, and Apache's leader with `leaderServes=no` answers as if it had no leader.
+fn may_work_unseen(id: ServerId, roster: &Roster) -> bool {
+    let is_sure = roster.given.iter().any(|server| server.id == Some(id) && server.has_view);
+    if is_sure || !roster.present().is_empty() {
+        return false;
+    }
+
+    let mut unseen = roster.unknown();
+    unseen.insert(id);
+    unseen.len() > 1 && roster.ensemble.as_ref().is_some_and(|members| members.has_quorum(&unseen))
 }
 
 impl CanStop {
+    /// Why the answer is what it is.
+    pub fn reason(&self) -> String {
+        if self.is_silent && self.verdict == StopVerdict::NoMembers {
+            return "no server answers. Check the address, the port and the options for TLS. If all servers are down, \
+                    start them"
+                .into();
+        }
+        self.verdict.to_string()
+    }
+
+    /// Whether a write would bring evidence that is missing.
+    pub fn needs_write(&self) -> bool {
+        self.verdict.findings().iter().any(|finding| finding.concern == Concern::NoRecentWrite)
+    }
+
     /// The field `canStop`.
     pub fn json(&self) -> Value {
-        let (answer, reason) = (self.verdict.answer().name(), self.verdict.to_string());
+        let (answer, reason) = (self.verdict.answer().name(), self.reason());
         json!({
             "server": self.server,
             "answer": answer,
@@ -292,7 +277,7 @@ impl CanStop {
 
 impl fmt::Display for CanStop {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "can {} stop now? {}: {}", self.server, self.verdict.answer().name(), self.verdict)?;
+        write!(f, "can {} stop now? {}: {}", self.server, self.verdict.answer().name(), self.reason())?;
         if !self.caveats.is_empty() {
             write!(f, " ({})", self.caveats.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))?;
         }

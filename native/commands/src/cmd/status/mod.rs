@@ -1,20 +1,29 @@
 //! `zebu status`: the servers of an ensemble at a glance. Works with Apache's servers too.
 
 mod can_stop;
-mod ensemble;
+mod health;
+mod json;
+mod question;
+mod row;
+mod summary;
+mod table;
+#[cfg(test)]
+mod tests;
+mod wait;
 
 use crate::client::access::AccessFlags;
-use crate::client::route::{Route, Target};
+use crate::client::route::{Route, RouteError, Target};
 use crate::output::say_error;
-use can_stop::{CanStop, Inquiry, NamedServer};
-use ensemble::EnsembleStatus;
+use can_stop::{Inquiry, NamedServer, QuestionError};
+use question::{Asker, Question, Reply};
 use std::io::{self, Write as _};
 use std::process::ExitCode;
 use std::time::Duration;
+use zebu_client::client::HostPort;
 use zebu_live::health::Answer;
 use zebu_server::platform::user;
 
-/// Show the role and state of each server of an ensemble.
+/// Show the role and state of each server of an ensemble, and which are missing.
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub struct Args {
@@ -32,16 +41,24 @@ pub struct Args {
     /// Print the status as a JSON object. With --watch, print each update on its own line.
     #[arg(long)]
     json: bool,
-    /// Exit with 0 if all servers answer, even without a quorum. For liveness probes.
+    /// Exit with 0 only if all members serve, also those that are not given.
+    #[arg(long, conflicts_with_all = ["alive", "can_stop"])]
+    all: bool,
+    /// Wait until all members serve, for at most SECONDS seconds (default: 300). With --alive or --can-stop, wait until
+    /// that answer is yes.
+    #[arg(long, value_name = "SECONDS", num_args = 0..=1, require_equals = true, default_missing_value = "300",
+          value_parser = clap::value_parser!(u64).range(1..), conflicts_with = "watch")]
+    wait: Option<u64>,
+    /// Exit with 0 if the given servers answer, even without a quorum, and ask no other member. For liveness probes.
     #[arg(long)]
     alive: bool,
     /// Tell whether the ensemble keeps its quorum if this server stops now: an id, or one of the addresses (default: the
-    /// first). For rolling restarts.
+    /// first, or the server of the zoo.cfg). For rolling restarts.
     #[arg(long, value_name = "SERVER", num_args = 0..=1, require_equals = true, default_missing_value = "",
           conflicts_with = "alive")]
     can_stop: Option<NamedServer>,
     /// With --can-stop: make one write that changes no znode, to see whether it reaches the disks. Only idle servers of
-    /// Apache and of Zebu 0.1.0 need that.
+    /// Apache and of Zebu 0.1.0 need that. With --wait, it is made when it is needed.
     #[arg(long, requires = "can_stop")]
     probe: bool,
     /// With --can-stop: also exit with 0 if waiting can't make the answer better. That is so if the ensemble never has a
@@ -57,21 +74,40 @@ pub struct Args {
 
 const AFTER_HELP: &str = "\
 Columns:
-  EPOCH, ZXID   the last transaction that the server has applied
+  EPOCH, ZXID   the last transaction that the server has applied, or the start of its epoch
   LAG           how many transactions the server is behind the leader
   SESSIONS      open sessions in the ensemble (a dash if mntr is not in the server's 4lw.commands.whitelist)
   CONNECTIONS   client connections of this server
   AVG/MAX MS    average and maximum response time since the server started, in milliseconds
 
-The exit code is 0 if all servers serve clients, agree on the leader and report no hung disk, otherwise 1.
+The exit code is 0 if the given servers serve clients, agree on the leader and report no hung disk, otherwise 1.
+With a zoo.cfg, only its own server is given. Other members are shown, but only count with --all or --wait.
 A lack of disk or memory is named, but makes it 1 only if a server has stepped aside for it.
-With --can-stop it is 0 for yes, 1 for no, and 3 if the answer is unknown.";
+With --all, --wait or --can-stop it is 0 for yes, 1 for no, and 3 if the answer is unknown.
 
-/// The exit code if `--can-stop` has no answer. 2 is for mistakes in the command.
+To restart a server without stopping the ensemble:
+  zebu status --can-stop --wait && systemctl restart zebu";
+
+/// The exit code if there is no answer. 2 is for mistakes in the command.
 const UNKNOWN: u8 = 3;
 
 /// Clears a terminal.
 const CLEAR: &str = "\x1b[H\x1b[2J";
+
+/// Why the command gives no answer.
+#[derive(Debug, thiserror::Error)]
+enum Failure {
+    #[error("{1} is not an address; write {0}={1}")]
+    DetachedValue(&'static str, String),
+    #[error(transparent)]
+    Route(#[from] RouteError),
+    #[error(transparent)]
+    Question(#[from] QuestionError),
+    #[error("can't start the async runtime: {0}")]
+    Runtime(io::Error),
+    #[error("can't write the status: {0}")]
+    Output(io::Error),
+}
 
 /// Runs it.
 pub fn run(args: Args) -> ExitCode {
@@ -86,49 +122,82 @@ pub fn run(args: Args) -> ExitCode {
     }
 }
 
-/// Prints the status, once or repeatedly. Returns the answer that the exit code gives.
-fn execute(args: &Args) -> Result<Answer, String> {
-    let given = args.server.as_ref().or(args.servers.as_ref());
-    let route = Route::find(given, &args.access).map_err(|error| error.to_string())?;
-    let (hosts, tls) = (route.servers.hosts, route.tls);
-    let limit = Duration::from_millis(args.timeout);
-    let inquiry = Inquiry { tls, limit, probes: args.probe, has_addresses: !route.is_default };
+/// Returns the answer that the exit code gives.
+fn execute(args: &Args) -> Result<Answer, Failure> {
+    args.check_values()?;
+    let route = Route::find(args.server.as_ref().or(args.servers.as_ref()), &args.access)?;
+    let asker = args.asker(&route);
 
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| format!("can't start the async runtime: {error}"))?;
-    runtime.block_on(async {
-        loop {
-            let (status, can_stop) = match &args.can_stop {
-                Some(target) => {
-                    inquiry.can_stop(target, &hosts).await.map(|(status, answer)| (status, Some(answer)))?
-                }
-                None => (inquiry.status(&hosts).await?, None),
-            };
-
-            let is_open =
-                print(&status, can_stop.as_ref(), args).map_err(|error| format!("can't write the status: {error}"))?;
-            match args.watch {
-                Some(seconds) if is_open => tokio::time::sleep(Duration::from_secs(seconds)).await,
-                _ => return Ok(answer(&status, can_stop, args)),
-            }
-        }
-    })
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::Runtime)?;
+    let answer = runtime.block_on(report(asker, args));
+    // Otherwise the command would wait for the lookup of a member's name, which it has given up on.
+    runtime.shutdown_background();
+    answer
 }
 
-fn answer(status: &EnsembleStatus, can_stop: Option<CanStop>, args: &Args) -> Answer {
-    let is_well = if args.alive { status.is_alive() } else { status.is_healthy() };
-    match can_stop {
-        Some(can_stop) if args.best_effort && can_stop.is_lasting => Answer::Yes,
-        Some(can_stop) => can_stop.verdict.answer(),
-        None if is_well => Answer::Yes,
-        None => Answer::No,
+/// Prints the status: once, repeatedly, or after waiting.
+async fn report(asker: Asker<'_>, args: &Args) -> Result<Answer, Failure> {
+    loop {
+        let reply = match args.wait {
+            Some(seconds) => wait::until_yes(asker, Duration::from_secs(seconds)).await?,
+            None => asker.ask().await?,
+        };
+
+        let is_open = print(&reply, args).map_err(Failure::Output)?;
+        match args.watch {
+            Some(seconds) if is_open => tokio::time::sleep(Duration::from_secs(seconds)).await,
+            _ => return Ok(reply.answer),
+        }
+    }
+}
+
+impl Args {
+    /// In `--watch 5`, the number would be taken for a host.
+    fn check_values(&self) -> Result<(), Failure> {
+        let Some(Target::Addresses(servers)) = &self.servers else { return Ok(()) };
+        let [HostPort { host, .. }] = &servers.hosts[..] else { return Ok(()) };
+        // The host 0 is this machine.
+        if matches!(host.parse::<u16>(), Ok(0) | Err(_)) {
+            return Ok(());
+        }
+
+        let option = if self.watch.is_some() {
+            "--watch"
+        } else if self.wait.is_some() {
+            "--wait"
+        } else if self.can_stop.is_some() {
+            "--can-stop"
+        } else {
+            return Ok(());
+        };
+        Err(Failure::DetachedValue(option, host.clone()))
+    }
+
+    fn asker<'a>(&'a self, route: &'a Route) -> Asker<'a> {
+        let question = match &self.can_stop {
+            Some(target) => Question::CanStop { target, is_best_effort: self.best_effort },
+            None if self.alive => Question::Alive,
+            None if self.all || self.wait.is_some() => Question::AllServe,
+            None => Question::GivenServe,
+        };
+
+        // A `zoo.cfg` may already have the port that its server only gets with the restart.
+        let has_addresses = !route.is_default && route.endpoints.is_none();
+        let inquiry = Inquiry {
+            route,
+            limit: Duration::from_millis(self.timeout),
+            probes: self.probe,
+            trusts_refusal: has_addresses && self.wait.is_none(),
+        };
+        Asker { question, inquiry }
     }
 }
 
 /// Returns false if the reader has closed the pipe.
-fn print(status: &EnsembleStatus, can_stop: Option<&CanStop>, args: &Args) -> io::Result<bool> {
-    let (mut json, mut table) = (status.json(), status.text());
-    if let Some(can_stop) = can_stop {
+fn print(reply: &Reply, args: &Args) -> io::Result<bool> {
+    let mut json = json::of(&reply.roster);
+    let mut table = format!("{}\n{}", table::of(&reply.roster), summary::of(&reply.roster, !args.alive));
+    if let Some(can_stop) = &reply.can_stop {
         json["canStop"] = can_stop.json();
         table.push_str(&format!("{can_stop}\n"));
     }

@@ -10,6 +10,7 @@ mod statistics;
 mod trace;
 mod watches;
 
+use crate::clients::client_conns::Transport;
 use crate::config_file::words::WORDS;
 use crate::context::ServerContext;
 use crate::monitoring::introspection::NOT_SERVING;
@@ -62,6 +63,11 @@ pub async fn answer(
         (_, None) => format!("{NOT_SERVING}\n"),
         (word, Some(serving)) => answer_serving(context, word, serving, asking).await,
     }
+}
+
+/// The response to [`zebu_live::view::REQUEST`]. It is always allowed, like `srvr`.
+pub async fn view(context: &ServerContext, caller: Transport) -> String {
+    serde_json::to_string(&context.view(caller).await).unwrap_or_default() + "\n"
 }
 
 /// The response to a word that needs a server which serves clients.

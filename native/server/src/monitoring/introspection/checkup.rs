@@ -114,7 +114,7 @@ impl ServerContext {
 
     /// The learners that are synchronised with this server. `None` unless it leads, or if the owner thread doesn't
     /// answer.
-    async fn learners(&self) -> Option<Vec<ServerId>> {
+    pub(super) async fn learners(&self) -> Option<Vec<ServerId>> {
         let learners = self.inspect(|server| match server.peer().role() {
             Role::Leading(leader) => Some(leader.synced_learners().collect()),
             Role::Looking(_) | Role::Learning(_) => None,

@@ -13,6 +13,7 @@ pub mod quorum;
 pub mod sessions;
 pub mod statistics;
 pub mod version;
+mod view;
 pub mod watches;
 pub mod znodes;
 

@@ -21,6 +21,7 @@ mod first_start;
 mod peer;
 mod reach;
 mod stranger;
+mod trailer;
 
 pub use first_start::await_members;
 
@@ -46,6 +47,7 @@ use tokio::net::TcpStream;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::timeout;
 use tracing::{debug, info};
+use zebu_live::view::{ClientPorts, View};
 use zebu_protocol::config::{MAX_ID, Membership};
 use zebu_protocol::id::ServerId;
 use zebu_protocol::input::Input;
@@ -151,6 +153,7 @@ impl Election {
         let rules = Rules {
             me: cfg.id,
             initial: Arc::new(Mutex::new(initial_message(cfg.id, own))),
+            client_ports: client_ports(cfg),
             members: Arc::default(),
             connect_timeout: cfg.timeouts.connect_timeout,
             preference: cfg.ip_preference,
@@ -188,7 +191,7 @@ impl Election {
             return;
         }
         if let Some(peer) = self.peers.get(to) {
-            peer.notify(&note);
+            peer.notify(&note, &self.peers.rules);
         }
     }
 
@@ -224,6 +227,23 @@ impl LinkCheck {
     pub async fn reaches(self, id: ServerId, quorum_port: u16) -> Option<Link> {
         self.0.get(id)?.check_link(quorum_port, &self.0.rules).await
     }
+
+    /// Adds what is known about the peers to a view. This tries nothing.
+    pub(crate) fn add_to(&self, view: &mut View) {
+        for known in self.0.known.lock().values() {
+            known.peer.add_to(view);
+        }
+    }
+}
+
+/// The client ports that a server tells the others, so that a command which knows one server can find them all.
+pub(crate) fn client_ports(cfg: &ZooCfg) -> ClientPorts {
+    let tls = match &cfg.secure {
+        Some(secure) if secure.unified => secure.port.or(cfg.client_port),
+        Some(secure) => secure.port,
+        None => None,
+    };
+    ClientPorts { plain: cfg.client_port, tls }
 }
 
 /// The first message on a connection that this server opens.

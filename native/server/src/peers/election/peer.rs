@@ -6,6 +6,7 @@
 use super::address::{ElectionAddress, KnownAddresses, Unreachable};
 use super::reach::Reach;
 use super::stranger::MemberList;
+use super::trailer;
 use crate::net::listen;
 use crate::net::refusals::Refusals;
 use crate::peers::channel::{Channel, Reader, Writer};
@@ -25,9 +26,10 @@ use tokio::sync::Notify;
 use tokio::task::AbortHandle;
 use tokio::time::{sleep, timeout, timeout_at};
 use tracing::{debug, info, warn};
+use zebu_live::view::{ClientPorts, View};
 use zebu_protocol::id::ServerId;
 use zebu_protocol::input::Input;
-use zebu_protocol::wire::frame::{frame, split_frame};
+use zebu_protocol::wire::frame::split_frame;
 use zebu_protocol::wire::notification::{MAX_MESSAGE, Notification, ServerState};
 
 /// When a connection that lasted at least this long ends, the peer is contacted to check whether it is still running.
@@ -77,6 +79,8 @@ pub struct Rules {
     pub me: ServerId,
     /// The first message on a connection. It changes with this server's address.
     pub initial: Arc<Mutex<Bytes>>,
+    /// The client ports of this server, which it tells with each notification.
+    pub client_ports: ClientPorts,
     /// The members, as this server lists them.
     pub members: Arc<Mutex<MemberList>>,
     /// How long a connection attempt may take.
@@ -126,6 +130,8 @@ struct Slot {
     /// Whether the peer's last notification has ended with [`MARK`], which says that the peer answers checks of links.
     /// `None` before its first notification.
     answers_checks: Option<bool>,
+    /// The client ports that the peer has told with its last notification.
+    client_ports: Option<ClientPorts>,
 }
 
 impl Slot {
@@ -209,8 +215,23 @@ impl Peer {
         }
     }
 
+    /// Adds what is known about this peer to a view.
+    pub fn add_to(&self, view: &mut View) {
+        let has_failed = self.reach.trouble().is_some();
+        let slot = self.slot.lock();
+        if slot.connection.is_some() && !slot.is_unheard {
+            view.connected.insert(self.id);
+        } else if has_failed {
+            view.unreached.insert(self.id);
+        }
+        if let Some(ports) = slot.client_ports {
+            view.client_ports.insert(self.id, ports);
+        }
+    }
+
     /// Sends a notification. It replaces a waiting one.
-    pub fn notify(&self, note: &Notification) {
+    pub fn notify(&self, note: &Notification, rules: &Rules) {
+        let marked = |note: &Notification| trailer::encode(note, rules.client_ports);
         let mut slot = self.slot.lock();
         let is_wanted = note.is_inquiry() || slot.inquiry.as_ref().is_some_and(|inquiry| inquiry.is_wanted);
         if !note.is_inquiry() {
@@ -602,6 +623,7 @@ impl Peer {
     /// Passes on a message that has arrived on the connection with this number.
     fn on_message(&self, number: u64, payload: Bytes, deliver: &Deliver) {
         let is_marked = payload.ends_with(&MARK);
+        let client_ports = trailer::client_ports(&payload);
         let notification = match Notification::decode(payload) {
             Ok(notification) => notification,
             Err(e) => {
@@ -618,6 +640,7 @@ impl Peer {
             self.reach.succeeded();
         }
         slot.answers_checks = Some(is_marked);
+        slot.client_ports = client_ports;
 
         // A message from a replaced connection must not count for the new one.
         if slot.is_current(number) {
@@ -665,13 +688,4 @@ impl Peer {
             slot.silent_connections += 1;
         }
     }
-}
-
-/// Encodes a notification with `MARK` at its end, which says that this server answers checks of links. All servers
-/// accept that, since they ignore bytes after the end of a notification.
-fn marked(note: &Notification) -> Bytes {
-    frame(|out| {
-        note.encode(out);
-        out.extend_from_slice(&MARK);
-    })
 }

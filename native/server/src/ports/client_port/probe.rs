@@ -1,8 +1,9 @@
 //! Answers health checks on connections above the limits. Otherwise a full server would look dead, and be restarted.
 
+use crate::clients::client_conns::Transport;
 use crate::context::ServerContext;
 use crate::monitoring::four_letter;
-use crate::net::http::{Scheme, Stream};
+use crate::net::http::{ClientSubject, Scheme, Stream};
 use crate::net::places::{Activity, Place};
 use std::io;
 use std::sync::Arc;
@@ -10,6 +11,7 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, copy, sink};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
+use zebu_live::view;
 use zebu_protocol::id::ClientConnId;
 
 /// The four-letter words that health checks and collectors of metrics send. They change nothing, and are cheap to
@@ -28,24 +30,42 @@ const UNLISTED: ClientConnId = ClientConnId(0);
 /// A connection that has sent one of the words.
 pub(super) struct Probe {
     stream: Box<dyn Stream>,
-    word: [u8; 4],
+    request: Request,
+}
+
+enum Request {
+    Word([u8; 4]),
+    /// The server's view, for a caller who has connected in this way.
+    View(Transport),
 }
 
 impl Probe {
     /// Reads the first four bytes. Returns `None`, and closes the connection, unless they are one of `WORDS`.
     pub(super) async fn recognise(stream: TcpStream, scheme: Scheme) -> Option<Probe> {
         let reading = async {
-            let Ok(Some((mut stream, _))) = scheme.open(stream).await else { return None };
-            let mut word = [0; 4];
-            stream.read_exact(&mut word).await.ok()?;
-            WORDS.contains(&&word).then_some(Probe { stream, word })
+            let Ok(Some((mut stream, ClientSubject(subject)))) = scheme.open(stream).await else { return None };
+            let first = read_first_bytes(&mut stream).await?;
+            if first == view::REQUEST.as_bytes() {
+                // The view only depends on whether there is a certificate.
+                let caller = if subject.is_some() { Transport::MutualTls } else { Transport::Plain };
+                return Some(Probe { stream, request: Request::View(caller) });
+            }
+
+            let word = *first.first_chunk()?;
+            if !WORDS.contains(&&word) {
+                return None;
+            }
+            Some(Probe { stream, request: Request::Word(word) })
         };
         timeout(PATIENCE, reading).await.ok()?
     }
 
     pub(super) async fn answer(mut self, context: &Arc<ServerContext>, place: &Place) -> io::Result<()> {
         place.set(Activity::Answering);
-        let answer = four_letter::answer(context, self.word, None, UNLISTED).await;
+        let answer = match self.request {
+            Request::Word(word) => four_letter::answer(context, word, None, UNLISTED).await,
+            Request::View(caller) => four_letter::view(context, caller).await,
+        };
         place.set(Activity::Waiting);
 
         let sending = async {
@@ -56,4 +76,17 @@ impl Probe {
         };
         timeout(PATIENCE, sending).await?
     }
+}
+
+/// Reads a word, and the next byte if it has come with the word.
+async fn read_first_bytes(stream: &mut Box<dyn Stream>) -> Option<Vec<u8>> {
+    let mut bytes = [0; view::REQUEST.len()];
+    let mut length = 0;
+    while length < WORDS[0].len() {
+        match stream.read(&mut bytes[length..]).await {
+            Ok(0) | Err(_) => return None,
+            Ok(more) => length += more,
+        }
+    }
+    Some(bytes[..length].to_vec())
 }

@@ -278,6 +278,10 @@ impl Connection {
                     Opening::Other => {}
                     Opening::Tls => return Served::Ended,
                     Opening::WordWithoutArgument => continue,
+                    Opening::View => {
+                        self.answer_view(stream).await;
+                        return Served::Ended;
+                    }
                     Opening::Word { word, argument } => {
                         self.answer_word(stream, word, argument).await;
                         return Served::Ended;

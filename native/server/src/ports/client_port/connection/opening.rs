@@ -6,11 +6,14 @@ use crate::clients::refusal_log::Reason;
 use crate::monitoring::four_letter;
 use bytes::Bytes;
 use tracing::debug;
+use zebu_live::view;
 
 /// What a connection begins with.
 pub(super) enum Opening {
     /// A four-letter word that can be answered.
     Word { word: [u8; 4], argument: Option<[u8; 8]> },
+    /// The request for the server's view of its ensemble.
+    View,
     /// A word whose argument has not arrived yet.
     WordWithoutArgument,
     /// TLS on a port without it.
@@ -28,6 +31,9 @@ impl Connection {
             return Opening::Tls;
         }
 
+        if self.incoming.bytes.starts_with(view::REQUEST.as_bytes()) {
+            return Opening::View;
+        }
         if four_letter::is_word(word) {
             let argument = rest.first_chunk::<8>().copied();
             if argument.is_none() && four_letter::takes_argument(word, &self.context.cfg.whitelist) {
@@ -47,11 +53,26 @@ impl Connection {
 
     /// Answers a four-letter word and closes the connection.
     pub(super) async fn answer_word(&mut self, stream: &mut impl Stream, word: [u8; 4], argument: Option<[u8; 8]>) {
+        self.count_request(&word);
+        let answer = four_letter::answer(&self.context, word, argument, self.id()).await;
+        self.send_last(stream, answer).await;
+    }
+
+    /// Sends the server's view and closes the connection.
+    pub(super) async fn answer_view(&mut self, stream: &mut impl Stream) {
+        self.count_request(view::REQUEST.as_bytes());
+        let answer = four_letter::view(&self.context, self.handle.transport).await;
+        self.send_last(stream, answer).await;
+    }
+
+    fn count_request(&self, request: &[u8]) {
         self.context.metrics.clients.with(|group| {
             group.packets_received += 1;
-            group.bytes_received_count += word.len() as u64;
+            group.bytes_received_count += request.len() as u64;
         });
-        let answer = four_letter::answer(&self.context, word, argument, self.id()).await;
+    }
+
+    async fn send_last(&mut self, stream: &mut impl Stream, answer: String) {
         self.out = Bytes::from(answer).into();
         match self.write(stream).await {
             Ok(_) => self.finish(stream).await,

@@ -1,0 +1,186 @@
+//! The *roster*: the members of an ensemble, and what is known about each of them now.
+//!
+//! ```text
+//! let roster = Roster::ask(&route, limit).await;
+//! for (id, member) in &roster.members { … member.presence, member.address, member.status … }
+//! ```
+//!
+//! `search.rs` visits the given servers, and then the members that they name. `placement.rs` decides which member each
+//! visit has found. `presence.rs` judges the members that gave no answer, by what the others say about them.
+
+mod placement;
+mod presence;
+mod search;
+#[cfg(test)]
+mod tests;
+mod visit;
+
+pub use presence::Presence;
+
+use super::route::Route;
+use super::server_status::{ServerStatus, StatusError};
+use placement::Placement;
+use presence::Witnesses;
+use search::{Depth, Findings};
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use zebu_client::client::HostPort;
+use zebu_protocol::config::{Ensemble, MemberKind};
+use zebu_protocol::id::{Epoch, ServerId};
+
+/// An ensemble at one moment.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Roster {
+    /// The servers at the given addresses, in their order. Of a `zoo.cfg`, only its own server counts as given.
+    pub given: Vec<GivenServer>,
+    /// The newest configuration that a server tells, or else that of the `zoo.cfg`. A server may hide the hosts, so take
+    /// the lines for a reconfiguration from `/zookeeper/config`.
+    pub ensemble: Option<Ensemble>,
+    /// One entry for each member of `ensemble`.
+    pub members: BTreeMap<ServerId, MemberStatus>,
+    /// The member that leads, also if only its followers say so.
+    pub leader: Option<ServerId>,
+    /// Whether the only member is a standalone server.
+    pub is_standalone: bool,
+    /// How many voters are not in sync with the leader, by its `mntr`. This may be known even if the members are not.
+    pub voters_out_of_sync: Option<u64>,
+}
+
+/// The server at an address that the user has given.
+#[derive(Clone, Debug, PartialEq)]
+pub struct GivenServer {
+    pub address: HostPort,
+    pub status: Result<ServerStatus, StatusError>,
+    /// The id that it tells, or that follows from its address. It may be that of no member.
+    pub id: Option<ServerId>,
+    /// The epoch in which it serves, if that is known. Its zxid is older until the first write of the epoch.
+    pub epoch: Option<Epoch>,
+    /// Whether it has told its view, as Zebu does after 0.3.0.
+    pub has_view: bool,
+}
+
+/// One member.
+#[derive(Clone, Debug, PartialEq)]
+pub struct MemberStatus {
+    pub kind: MemberKind,
+    /// The host that the other servers use for it. `None` if it is hidden.
+    pub host: Option<String>,
+    /// Its client address. `None` if that is unknown, or only a guess at which nothing has answered.
+    pub address: Option<HostPort>,
+    /// The answer at `address`. `None` without one.
+    pub status: Option<Result<ServerStatus, StatusError>>,
+    /// The epoch in which it serves, if that is known. Its zxid is older until the first write of the epoch.
+    pub epoch: Option<Epoch>,
+    pub presence: Presence,
+}
+
+/// How far an ensemble is from losing its quorum.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Margin {
+    /// Too many members are missing.
+    NoQuorum,
+    /// There is a member without which it has no quorum.
+    NoSpare,
+    /// It keeps a quorum without any one member.
+    Spare,
+    /// That depends on members that can't be asked.
+    Unknown,
+}
+
+impl Roster {
+    /// Asks the given servers and the members that they name. Each answer may take `limit`. At a server that tells the
+    /// members in no other way, this opens a session for a moment.
+    pub async fn ask(route: &Route, limit: Duration) -> Roster {
+        Roster::of(&search::run(route, limit, Depth::Thorough).await)
+    }
+
+    /// For probes: opens no session, and gives the members that are not given only half a second.
+    pub async fn glance(route: &Route, limit: Duration) -> Roster {
+        Roster::of(&search::run(route, limit, Depth::Glance).await)
+    }
+
+    /// Only asks the given servers for their status. The roster has no members.
+    pub async fn of_given(route: &Route, limit: Duration) -> Roster {
+        Roster::of(&search::run(route, limit, Depth::GivenOnly).await)
+    }
+
+    fn of(findings: &Findings) -> Roster {
+        let ensemble = findings.ensemble();
+        let placement = Placement::of(findings);
+        let witnesses = Witnesses::of(findings, &placement);
+
+        let mut members = BTreeMap::new();
+        for (id, member) in ensemble.into_iter().flat_map(Ensemble::members) {
+            let visit = placement.visit_of(id);
+            let status = MemberStatus {
+                kind: member.kind,
+                host: findings.host(id),
+                address: visit.map(|visit| visit.address.clone()),
+                status: visit.map(|visit| visit.status.clone()),
+                epoch: witnesses.epoch_of(visit, Some(id)),
+                presence: witnesses.presence(id),
+            };
+            members.insert(id, status);
+        }
+
+        let given = findings.given.iter().map(|visit| {
+            let id = placement.id_of(visit);
+            GivenServer {
+                address: visit.address.clone(),
+                status: visit.status.clone(),
+                id,
+                epoch: witnesses.epoch_of(Some(visit), id),
+                has_view: visit.view.is_some(),
+            }
+        });
+        Roster {
+            given: given.collect(),
+            ensemble: ensemble.cloned(),
+            members,
+            leader: witnesses.leader(),
+            is_standalone: findings.is_standalone(),
+            voters_out_of_sync: witnesses.voters_out_of_sync(),
+        }
+    }
+
+    /// The members that work with the leader now.
+    pub fn present(&self) -> BTreeSet<ServerId> {
+        self.ids_where(Presence::is_present)
+    }
+
+    /// The members that are known not to work with a leader now.
+    pub fn missing(&self) -> BTreeSet<ServerId> {
+        self.ids_where(Presence::is_missing)
+    }
+
+    /// The members that are neither known to be present nor to be missing.
+    pub fn unknown(&self) -> BTreeSet<ServerId> {
+        self.ids_where(|presence| !presence.is_present() && !presence.is_missing())
+    }
+
+    fn ids_where(&self, is_wanted: impl Fn(Presence) -> bool) -> BTreeSet<ServerId> {
+        self.members.iter().filter(|(_, member)| is_wanted(member.presence)).map(|(id, _)| *id).collect()
+    }
+
+    /// Whether one more failure would stop the ensemble. Unlike `--can-stop`, this checks no disks and no links.
+    pub fn margin(&self) -> Margin {
+        let Some(ensemble) = &self.ensemble else { return Margin::Unknown };
+        let possible = self.ids_where(|presence| !presence.is_missing());
+
+        if !ensemble.has_quorum(&possible) {
+            Margin::NoQuorum
+        } else if has_spare(ensemble, &self.present()) {
+            Margin::Spare
+        } else if !has_spare(ensemble, &possible) && !self.present().is_empty() {
+            Margin::NoSpare
+        } else {
+            Margin::Unknown
+        }
+    }
+}
+
+/// Whether these servers are a quorum without any one of them.
+fn has_spare(ensemble: &Ensemble, servers: &BTreeSet<ServerId>) -> bool {
+    let without = |lost: &ServerId| servers.iter().copied().filter(|id| id != lost).collect();
+    !servers.is_empty() && servers.iter().all(|lost| ensemble.has_quorum(&without(lost)))
+}

@@ -1,0 +1,207 @@
+//! Judges whether a member takes part in its ensemble. That it doesn't answer here proves little, since a firewall may
+//! close its client port. So the word of the leader counts first, and then that of the other servers.
+
+use super::placement::Placement;
+use super::search::Findings;
+use super::visit::Visit;
+use crate::client::is_refusal;
+use crate::client::server_status::{Role, StatusError};
+use std::collections::BTreeSet;
+use zebu_live::view::View;
+use zebu_protocol::config::{Ensemble, MemberKind};
+use zebu_protocol::id::{Epoch, ServerId};
+
+/// Whether a member takes part in its ensemble, and how that is known.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Presence {
+    /// It says that it serves clients.
+    Serves,
+    /// It can't be asked, but it is the leader, or the leader has it in sync.
+    InSync,
+    /// It can't be asked, but this server has a leader and an election connection with it.
+    ConnectedTo(ServerId),
+    /// It answers, but has no leader or has stepped aside.
+    Idle,
+    /// It doesn't answer, and the leader doesn't have it in sync.
+    NotWithLeader,
+    /// It doesn't answer, and this voter can't reach it either.
+    UnreachedBy(ServerId),
+    /// Its client port refuses connections, and nothing else is known.
+    Down,
+    /// It can't be asked, and no server tells whether it has a leader.
+    Unknown,
+}
+
+impl Presence {
+    /// Whether it works with the leader now.
+    pub fn is_present(self) -> bool {
+        match self {
+            Presence::Serves | Presence::InSync | Presence::ConnectedTo(_) => true,
+            Presence::Idle
+            | Presence::NotWithLeader
+            | Presence::UnreachedBy(_)
+            | Presence::Down
+            | Presence::Unknown => false,
+        }
+    }
+
+    /// Whether it is known not to work with a leader now.
+    pub fn is_missing(self) -> bool {
+        !self.is_present() && self != Presence::Unknown
+    }
+}
+
+/// The servers that have answered.
+pub struct Witnesses<'a> {
+    findings: &'a Findings,
+    placement: &'a Placement<'a>,
+    /// The leader of the newest epoch, if it has answered.
+    leading: Option<&'a Visit>,
+}
+
+impl<'a> Witnesses<'a> {
+    pub fn of(findings: &'a Findings, placement: &'a Placement<'a>) -> Witnesses<'a> {
+        let leaders = findings.visits().filter(|visit| visit.role() == Some(Role::Leader));
+        let leading = leaders.max_by_key(|visit| visit.status.as_ref().ok().map(|status| status.zxid));
+        Witnesses { findings, placement, leading }
+    }
+
+    fn views(&self) -> impl Iterator<Item = &'a View> + use<'a> {
+        self.findings.visits().filter_map(|visit| visit.view.as_ref())
+    }
+
+    fn members(&self) -> impl Iterator<Item = (ServerId, MemberKind)> + use<'a> {
+        self.findings.ensemble().into_iter().flat_map(Ensemble::members).map(|(id, member)| (id, member.kind))
+    }
+
+    fn serves(&self, id: ServerId) -> bool {
+        self.placement.visit_of(id).is_some_and(Visit::serves)
+    }
+
+    pub fn leader(&self) -> Option<ServerId> {
+        if let Some(visit) = self.leading {
+            return self.placement.id_of(visit);
+        }
+        match self.views().filter_map(|view| view.leadership).max_by_key(|leadership| leadership.epoch) {
+            Some(leadership) => Some(leadership.leader),
+            None => self.leader_without_clients(),
+        }
+    }
+
+    /// Apache's leader with `leaderServes=no` answers as if it had no leader. It is the one voter that doesn't follow.
+    fn leader_without_clients(&self) -> Option<ServerId> {
+        let voters: Vec<_> = self.findings.ensemble()?.voters().collect();
+        let [id] = voters.iter().copied().filter(|id| !self.serves(*id)).collect::<Vec<_>>()[..] else { return None };
+
+        let visit = self.placement.visit_of(id)?;
+        if voters.len() > 1 && visit.status == Err(StatusError::NotServing) && visit.view.is_none() {
+            Some(id)
+        } else {
+            None
+        }
+    }
+
+    /// The epoch in which a server serves, by its own view or because the leader has it in sync.
+    pub fn epoch_of(&self, visit: Option<&Visit>, id: Option<ServerId>) -> Option<Epoch> {
+        if let Some(view) = &visit?.view {
+            return Some(view.leadership?.epoch);
+        }
+
+        let leader = self.leading?.status.as_ref().ok()?;
+        let is_in_sync = match id {
+            Some(id) => self.is_with_leader(id) == Some(true),
+            None => visit?.role() == Some(Role::Follower) && self.voters_out_of_sync() == Some(0),
+        };
+        if is_in_sync { Some(leader.zxid.epoch()) } else { None }
+    }
+
+    pub fn voters_out_of_sync(&self) -> Option<u64> {
+        let counters = self.leading?.counters;
+        Some(counters.voters?.saturating_sub(counters.synced_followers?).saturating_sub(1))
+    }
+
+    pub fn presence(&self, id: ServerId) -> Presence {
+        let presence = self.first_impression(id);
+        // A server that serves has a quorum. If too many seem to be gone for that, they only can't be reached from here.
+        if matches!(presence, Presence::Down | Presence::UnreachedBy(_)) && self.seems_to_serve_without_quorum() {
+            return Presence::Unknown;
+        }
+        presence
+    }
+
+    fn seems_to_serve_without_quorum(&self) -> bool {
+        let ids = self.members().map(|(id, _)| id);
+        let possible: BTreeSet<_> = ids.filter(|id| !self.first_impression(*id).is_missing()).collect();
+        let has_quorum = self.findings.ensemble().is_some_and(|ensemble| ensemble.has_quorum(&possible));
+        !has_quorum && possible.iter().any(|id| self.serves(*id))
+    }
+
+    fn first_impression(&self, id: ServerId) -> Presence {
+        let visit = self.placement.visit_of(id);
+        let is_leader = self.leader() == Some(id);
+        match visit.map(|visit| (&visit.status, visit.view.is_some())) {
+            Some((Ok(status), _)) if status.role != Role::ReadOnly => Presence::Serves,
+            // See `leader_without_clients`.
+            Some((Err(StatusError::NotServing), false)) if is_leader => Presence::InSync,
+            Some((Ok(_) | Err(StatusError::NotServing | StatusError::SteppedAside(_)), _)) => Presence::Idle,
+            Some((Err(_), _)) | None if is_leader => Presence::InSync,
+            Some((Err(_), _)) | None => self.by_others(id, visit),
+        }
+    }
+
+    /// The presence of a member that has not told its status.
+    fn by_others(&self, id: ServerId, visit: Option<&Visit>) -> Presence {
+        match self.is_with_leader(id) {
+            Some(true) => return Presence::InSync,
+            Some(false) => return Presence::NotWithLeader,
+            None => {}
+        }
+
+        let connected: Vec<_> = self.views().filter(|view| view.connected.contains(&id)).collect();
+        if let Some(view) = connected.iter().find(|view| view.leadership.is_some()) {
+            return Presence::ConnectedTo(view.server);
+        }
+        if !connected.is_empty() {
+            return Presence::Unknown;
+        }
+
+        // Only voters connect to each other when they return, so other failures may be old.
+        let is_voter = |id| self.findings.ensemble().is_some_and(|ensemble| ensemble.is_voter(id));
+        if is_voter(id)
+            && let Some(view) = self.views().find(|view| is_voter(view.server) && view.unreached.contains(&id))
+        {
+            return Presence::UnreachedBy(view.server);
+        }
+
+        match visit.map(|visit| &visit.status) {
+            Some(Err(StatusError::Connect(error))) if is_refusal(error) => Presence::Down,
+            Some(_) | None => Presence::Unknown,
+        }
+    }
+
+    /// Whether the leader has a member in sync. `None` if it doesn't tell.
+    fn is_with_leader(&self, id: ServerId) -> Option<bool> {
+        let leading = self.leading?;
+        if let Some(learners) = leading.view.as_ref().and_then(|view| view.learners.as_ref()) {
+            return Some(learners.contains(&id));
+        }
+
+        // `mntr` only has numbers. They decide if all are in sync, or none besides those that are seen to serve.
+        let kind = self.findings.ensemble()?.member(id)?.kind;
+        let synced = match kind {
+            MemberKind::Participant => leading.counters.synced_followers?,
+            MemberKind::Observer => leading.counters.synced_observers?,
+        };
+        let leader = self.leader()?;
+        let alike = self.members().filter(|(other, other_kind)| *other != leader && *other_kind == kind);
+        let (serving, silent): (Vec<_>, Vec<_>) = alike.partition(|(other, _)| self.serves(*other));
+
+        if synced >= (serving.len() + silent.len()) as u64 {
+            Some(true)
+        } else if synced <= serving.len() as u64 && !self.serves(id) {
+            Some(false)
+        } else {
+            None
+        }
+    }
+}

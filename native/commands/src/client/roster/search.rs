@@ -1,0 +1,210 @@
+//! Visits the given servers, and then the members that they name. Each visit may tell where further members are.
+
+use super::visit::{Patience, Visit};
+use crate::client::route::Route;
+use crate::client::{Options, identity};
+use std::panic::resume_unwind;
+use std::time::Duration;
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+use zebu_client::client::HostPort;
+use zebu_protocol::config::{Ensemble, Member};
+use zebu_protocol::id::ServerId;
+
+/// How long a glance waits for what the given servers know, and then for all other members together.
+const GLANCE: Duration = Duration::from_millis(500);
+
+/// How much a search may do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Depth {
+    GivenOnly,
+    Glance,
+    Thorough,
+}
+
+/// What a search has found.
+#[derive(Debug, Default)]
+pub struct Findings {
+    pub given: Vec<Visit>,
+    /// The visits at the addresses where other members may be.
+    pub others: Vec<Visit>,
+    /// The members in the `zoo.cfg`.
+    pub listed: Option<Ensemble>,
+    /// The id of the given server, by its `zoo.cfg`.
+    pub own: Option<ServerId>,
+    pub has_tls: bool,
+}
+
+/// An address at which a member may accept clients.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Candidate {
+    pub address: HostPort,
+    /// Whether it only combines the member's host with the port of a given server.
+    pub is_guess: bool,
+}
+
+/// Searches. Each answer of a given server may take `limit`.
+pub async fn run(route: &Route, limit: Duration, depth: Depth) -> Findings {
+    let mut findings = Findings { has_tls: route.tls.is_some(), ..Findings::default() };
+    findings.given = visit_given(route, limit, depth).await;
+    if depth == Depth::GivenOnly {
+        return findings;
+    }
+
+    if let Some(endpoints) = &route.endpoints {
+        findings.listed.clone_from(&endpoints.ensemble);
+        // Without a port of its own server, the route begins with another member.
+        let own_port = if findings.has_tls { &endpoints.secure } else { &endpoints.plain };
+        if own_port.is_some() {
+            findings.own = endpoints.id;
+        }
+    }
+    visit_others(&mut findings, route, limit, depth).await;
+    findings
+}
+
+async fn visit_given(route: &Route, limit: Duration, depth: Depth) -> Vec<Visit> {
+    // After its own server, the route of a `zoo.cfg` has guesses for the others.
+    let count = if route.endpoints.is_some() { 1 } else { route.servers.hosts.len() };
+
+    let mut visiting = JoinSet::new();
+    for (index, address) in route.servers.hosts.iter().take(count).enumerate() {
+        let (address, options) = (address.clone(), route.options_at(address));
+        visiting.spawn(async move {
+            let mut visit = Visit::begin(address, options.tls.clone(), Patience::Each(limit)).await;
+            ask_who(&mut visit, options, patience(limit, depth), depth).await;
+            (index, visit)
+        });
+    }
+
+    let mut visits = visiting.join_all().await;
+    visits.sort_by_key(|(index, _)| *index);
+    visits.into_iter().map(|(_, visit)| visit).collect()
+}
+
+async fn visit_others(findings: &mut Findings, route: &Route, limit: Duration, depth: Depth) {
+    let patience = patience(limit, depth);
+    let mut tried: Vec<HostPort> = findings.given.iter().map(|visit| visit.address.clone()).collect();
+    let mut visiting = JoinSet::new();
+
+    loop {
+        for address in findings.addresses_of_unfound() {
+            if tried.contains(&address) {
+                continue;
+            }
+            tried.push(address.clone());
+
+            let options = route.options_at(&address);
+            visiting.spawn(async move {
+                let mut visit = Visit::begin(address, options.tls.clone(), patience).await;
+                ask_who(&mut visit, options, patience, depth).await;
+                visit
+            });
+        }
+
+        match visiting.join_next().await {
+            // A standalone server is no member of another server's ensemble, whatever its id is.
+            Some(Ok(visit)) if visit.is_standalone => {}
+            Some(Ok(visit)) => findings.others.push(visit),
+            Some(Err(failure)) => resume_unwind(failure.into_panic()),
+            None => return,
+        }
+
+        // A wrong guess that is still waiting for its answer doesn't matter any more.
+        if findings.addresses_of_unfound().is_empty() {
+            return;
+        }
+    }
+}
+
+async fn ask_who(visit: &mut Visit, options: Options, patience: Patience, depth: Depth) {
+    if depth != Depth::GivenOnly {
+        visit.identify(options.tls.clone(), patience).await;
+    }
+    if depth == Depth::Thorough {
+        visit.insist(options, patience.limit()).await;
+    }
+}
+
+/// The patience from now on, for all but the status of a given server.
+fn patience(limit: Duration, depth: Depth) -> Patience {
+    match depth {
+        Depth::GivenOnly | Depth::Glance => Patience::Until(Instant::now() + limit.min(GLANCE)),
+        Depth::Thorough => Patience::Each(limit),
+    }
+}
+
+impl Findings {
+    pub fn visits(&self) -> impl Iterator<Item = &Visit> {
+        self.given.iter().chain(&self.others)
+    }
+
+    /// The visit whose list of members counts.
+    fn best_informed(&self) -> Option<&Visit> {
+        // A server without a leader may have an old list. While a server is added by restarts, the lists have no versions.
+        let rank = |visit: &&Visit| {
+            let size = visit.members.as_ref().map(|members| (members.version(), members.members().count()));
+            (!visit.is_standalone, visit.serves(), size)
+        };
+        self.visits().filter(|visit| visit.members.is_some()).max_by_key(rank)
+    }
+
+    pub fn ensemble(&self) -> Option<&Ensemble> {
+        match self.best_informed() {
+            Some(visit) => visit.members.as_ref(),
+            None => self.listed.as_ref(),
+        }
+    }
+
+    pub fn is_standalone(&self) -> bool {
+        self.best_informed().is_some_and(|visit| visit.is_standalone)
+    }
+
+    pub fn member_ids(&self) -> Vec<ServerId> {
+        self.ensemble().into_iter().flat_map(Ensemble::members).map(|(id, _)| id).collect()
+    }
+
+    /// A member's line, from the best list that has a host for it. A server may hide the hosts, or list itself as `0.0.0.0`.
+    fn line(&self, id: ServerId) -> Option<&Member> {
+        let told = self.visits().filter(|visit| !visit.is_standalone).filter_map(|visit| visit.members.as_ref());
+        let lists = self.ensemble().into_iter().chain(told).chain(&self.listed);
+        lists.filter_map(|list| list.member(id)).find(|member| identity::host(member).is_some())
+    }
+
+    pub fn host(&self, id: ServerId) -> Option<String> {
+        identity::host(self.line(id)?)
+    }
+
+    /// Where a member may accept clients: at the address in its line, and at the ports that it has told other servers.
+    /// Without either, its port may be that of a given server.
+    pub fn candidates(&self, id: ServerId) -> Vec<Candidate> {
+        let (Some(line), Some(host)) = (self.line(id), self.host(id)) else { return Vec::new() };
+        let listed = identity::client_address(line, self.has_tls);
+        let host = listed.as_ref().map_or(host, |listed| listed.host.clone());
+        let at = |port| HostPort { host: host.clone(), port };
+
+        let told: Vec<_> = self.visits().filter_map(|visit| visit.view.as_ref()?.client_ports.get(&id)).collect();
+        if listed.is_none() && told.is_empty() {
+            return self
+                .given
+                .iter()
+                .map(|visit| Candidate { address: at(visit.address.port), is_guess: true })
+                .collect();
+        }
+
+        let ports = told.into_iter().filter_map(|ports| if self.has_tls { ports.tls } else { ports.plain });
+        listed.into_iter().chain(ports.map(at)).map(|address| Candidate { address, is_guess: false }).collect()
+    }
+
+    /// The candidates of the members that no visit has found yet.
+    fn addresses_of_unfound(&self) -> Vec<HostPort> {
+        let mut addresses = Vec::new();
+        for id in self.member_ids() {
+            let is_found = self.visits().any(|visit| visit.id == Some(id));
+            if !is_found && self.own != Some(id) {
+                addresses.extend(self.candidates(id).into_iter().map(|candidate| candidate.address));
+            }
+        }
+        addresses
+    }
+}

@@ -1,0 +1,133 @@
+//! A *row*: one server as `zebu status` shows it, whether it was given or found.
+
+use crate::client::is_refusal;
+use crate::client::roster::{GivenServer, MemberStatus, Presence, Roster};
+use crate::client::server_status::{Role, ServerStatus, StatusError};
+use std::cmp::Reverse;
+use zebu_client::client::HostPort;
+use zebu_protocol::id::{Epoch, ServerId, Zxid};
+
+/// One server.
+pub struct Row<'a> {
+    pub id: Option<ServerId>,
+    /// Its client address, or else its host.
+    pub name: String,
+    pub status: Option<&'a Result<ServerStatus, StatusError>>,
+    /// `None` unless it is known to be a member.
+    pub presence: Option<Presence>,
+    pub is_leader: bool,
+    pub is_given: bool,
+    epoch: Option<Epoch>,
+}
+
+/// The given servers in their order. If the roster has further members, all are in the order of their ids.
+pub fn all(roster: &Roster) -> Vec<Row<'_>> {
+    let mut rows: Vec<_> = roster.given.iter().map(|server| Row::of_given(server, roster)).collect();
+    for (id, member) in &roster.members {
+        if rows.iter().all(|row| row.id != Some(*id)) {
+            rows.push(Row::of_member(*id, member, roster));
+        }
+    }
+
+    if rows.len() > roster.given.len() {
+        rows.sort_by_key(|row| (row.id.is_none(), row.id));
+    }
+    rows
+}
+
+/// The servers that call themselves leader, the newest first. One that has been replaced may take until `syncLimit` to
+/// notice.
+pub fn leaders<'a, 'b>(rows: &'b [Row<'a>]) -> Vec<&'b Row<'a>> {
+    let mut leaders: Vec<_> = rows.iter().filter(|row| row.role() == Some(Role::Leader)).collect();
+    leaders.sort_by_key(|row| Reverse(row.zxid()));
+    leaders
+}
+
+impl<'a> Row<'a> {
+    pub fn of_given(server: &'a GivenServer, roster: &Roster) -> Row<'a> {
+        Row {
+            id: server.id,
+            name: server.address.to_string(),
+            status: Some(&server.status),
+            presence: server.id.and_then(|id| roster.members.get(&id)).map(|member| member.presence),
+            is_leader: server.id.is_some() && server.id == roster.leader,
+            is_given: true,
+            epoch: server.epoch,
+        }
+    }
+
+    pub fn of_member(id: ServerId, member: &'a MemberStatus, roster: &Roster) -> Row<'a> {
+        let name = member.address.as_ref().map(HostPort::to_string).or_else(|| member.host.clone());
+        Row {
+            id: Some(id),
+            name: name.unwrap_or_else(|| format!("server {id}")),
+            status: member.status.as_ref(),
+            presence: Some(member.presence),
+            is_leader: roster.leader == Some(id),
+            is_given: false,
+            epoch: member.epoch,
+        }
+    }
+
+    /// Its status, if it has told one.
+    pub fn serving(&self) -> Option<&'a ServerStatus> {
+        self.status?.as_ref().ok()
+    }
+
+    pub fn role(&self) -> Option<Role> {
+        Some(self.serving()?.role)
+    }
+
+    /// Its last transaction, or the start of its epoch. `srvr` only shows that start for the leader, although a follower
+    /// that serves in the epoch has the same history.
+    pub fn zxid(&self) -> Option<Zxid> {
+        let applied = self.serving()?.zxid;
+        Some(self.epoch.map_or(applied, |epoch| applied.max(epoch.start())))
+    }
+
+    /// How many transactions it has yet to apply. Unknown without a leader, and for a server of another epoch.
+    pub fn lag(&self, rows: &[Row<'_>]) -> Option<u32> {
+        let status = ServerStatus { zxid: self.zxid()?, ..self.serving()?.clone() };
+        status.lag(leaders(rows).first()?.zxid()?)
+    }
+
+    /// What is known about a server without a status.
+    pub fn trouble(&self) -> String {
+        let hearsay = match self.presence {
+            Some(Presence::InSync) if self.is_leader => Some("it leads".to_string()),
+            Some(Presence::InSync) => Some("it is in sync with the leader".to_string()),
+            Some(Presence::ConnectedTo(other)) => Some(format!("server {other} is connected to it")),
+            _ => None,
+        };
+
+        match (self.status, hearsay) {
+            (Some(Err(StatusError::NotServing)), Some(hearsay)) => format!("takes no clients, but {hearsay}"),
+            (_, Some(hearsay)) => format!("can't be asked from here ({}), but {hearsay}", self.obstacle()),
+            (Some(Err(error)), None) if self.is_given || error.is_answer() => error.to_string(),
+            (_, None) => self.silence(),
+        }
+    }
+
+    /// The trouble of a member that has been found, and doesn't answer.
+    fn silence(&self) -> String {
+        let obstacle = self.obstacle();
+        match self.presence {
+            Some(Presence::NotWithLeader) => format!("missing: it is not in sync with the leader ({obstacle})"),
+            Some(Presence::UnreachedBy(other)) => format!("missing: server {other} can't reach it ({obstacle})"),
+            Some(Presence::Down) => format!("missing: {obstacle}"),
+            _ => format!("unknown: it can't be asked from here ({obstacle})"),
+        }
+    }
+
+    /// Why there is no status, in a few words.
+    fn obstacle(&self) -> String {
+        match self.status {
+            None => "no known client port answers".into(),
+            Some(Err(StatusError::Connect(error))) if is_refusal(error) => "connection refused".into(),
+            Some(Err(StatusError::Connect(error))) => error.to_string(),
+            Some(Err(StatusError::Timeout)) => "no answer in time".into(),
+            Some(Err(StatusError::NotAllowed)) => "it doesn't allow srvr".into(),
+            Some(_) => "no valid answer".into(),
+        }
+    }
+}
