@@ -26,7 +26,9 @@ def blocks(language, page="en"):
 
 def general(line):
     """Any server may be the leader."""
-    return re.sub(r"(?<=127\.0\.0\.1:)\d+|\d \(pid \d+\)", "N", " ".join(line.split()))
+    return re.sub(
+        r"(?<=127\.0\.0\.1:)\d+|\d \(pid \d+\)|^\d(?= 127)|(?<=missing: server )\d", "N", " ".join(line.split())
+    )
 
 
 def lacking(shown, printed):

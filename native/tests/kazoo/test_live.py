@@ -293,7 +293,7 @@ class CanStop(LiveTest):
         servers = list(self.begin().servers.values())
         leader, (first, second) = self.ensemble.leader(), self.ensemble.followers()
         self.assertRegex(self.answer(servers, leader.id)[1], "yes: .*writes pause for an election")
-        self.assertEqual(self.answer([first])[0], 3, "the others have other ports")
+        self.assertEqual(self.answer([first])[0], 0, "it tells the ports of the others")
         self.assertEqual(self.answer(servers, 9), (2, "zebu status: server 9 is no member of this ensemble"))
 
         first.stop()

@@ -52,9 +52,7 @@ pub async fn dial(host: HostPort, tls: Option<ClientTls>) -> Result<Box<dyn Stre
                     Err(error) => last = connect_error(&error),
                 }
             }
-            Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
-                last = ConnectError::Unreachable(REFUSED.into());
-            }
+            Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => last = refusal(),
             Err(error) => last = ConnectError::Broken(error.to_string()),
         }
     }
@@ -79,6 +77,11 @@ impl Attempts {
         };
         Some(ended?.unwrap_or_else(|error| Err(error.into())))
     }
+}
+
+/// The error if nothing listens on the port.
+pub fn refusal() -> ConnectError {
+    ConnectError::Unreachable(REFUSED.into())
 }
 
 /// Whether the machine has answered that nothing listens on the port.

@@ -216,6 +216,24 @@ impl fmt::Display for StatusError {
 }
 
 #[cfg(test)]
+impl ServerStatus {
+    /// The status of a healthy server.
+    pub fn example(role: Role, zxid: i64) -> ServerStatus {
+        ServerStatus {
+            role,
+            zxid: Zxid(zxid),
+            connections: 1,
+            sessions: Some(2),
+            latency: Latency { min: 0, average: 0.4123, max: 12 },
+            znodes: 5,
+            version: "3.8.0".into(),
+            is_disk_hung: false,
+            standing: Standing::default(),
+        }
+    }
+}
+
+#[cfg(test)]
 mod tests {
     use super::*;
 

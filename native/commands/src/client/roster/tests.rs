@@ -1,1 +1,96 @@
+//! The rules for servers that tell no view. `test_status.py` has those with real servers.
 
+use super::visit::Visit;
+use super::*;
+use crate::client::dial::refusal;
+use crate::client::server_status::Role;
+use Presence::{Down, InSync, NotWithLeader, Serves, Unknown};
+
+const WITH_PORTS: &str = "server.1=zk1:1:2;2181\nserver.2=zk2:1:2;2181\nserver.3=zk3:1:2;2181";
+const WITHOUT_PORTS: &str = "server.1=zk1:1:2\nserver.2=zk2:1:2\nserver.3=zk3:1:2";
+
+fn silent(id: i64, error: StatusError) -> Visit {
+    Visit::new(HostPort { host: format!("zk{id}"), port: 2181 }, Err(error))
+}
+
+fn refusing(id: i64) -> Visit {
+    silent(id, StatusError::Connect(refusal()))
+}
+
+/// A server that has answered `srvr` and `conf`.
+fn serving(id: i64, role: Role, lines: &str) -> Visit {
+    let status = Ok(ServerStatus::example(role, 0x1_0000_0001));
+    Visit { status, id: Some(ServerId(id)), members: Ensemble::parse(lines).ok(), ..refusing(id) }
+}
+
+fn roster(given: Visit, others: Vec<Visit>) -> Roster {
+    Roster::of(&Findings { given: vec![given], others, ..Findings::default() })
+}
+
+fn presences(roster: &Roster) -> Vec<Presence> {
+    roster.members.values().map(|member| member.presence).collect()
+}
+
+#[test]
+fn the_numbers_of_a_leader_decide_about_silent_members_if_they_can() {
+    for (synced, third_serves, expected, margin) in [
+        (2, false, [Serves, InSync, InSync], Margin::Spare),
+        (1, false, [Serves, Unknown, Unknown], Margin::Unknown),
+        (1, true, [Serves, NotWithLeader, Serves], Margin::NoSpare),
+    ] {
+        let mut leader = serving(1, Role::Leader, WITH_PORTS);
+        leader.counters.synced_followers = Some(synced);
+        let third = if third_serves { serving(3, Role::Follower, WITH_PORTS) } else { refusing(3) };
+
+        let roster = roster(leader, vec![refusing(2), third]);
+        assert_eq!((presences(&roster), roster.margin()), (expected.to_vec(), margin), "{synced}");
+    }
+}
+
+#[test]
+fn a_refusal_only_counts_at_a_known_port() {
+    for (lines, expected) in [(WITH_PORTS, Down), (WITHOUT_PORTS, Unknown)] {
+        let roster = roster(serving(1, Role::Follower, lines), vec![serving(2, Role::Leader, lines), refusing(3)]);
+        assert_eq!(presences(&roster), [Serves, Serves, expected], "{lines}");
+    }
+}
+
+#[test]
+fn a_follower_shows_that_not_all_others_are_down() {
+    let roster = roster(serving(1, Role::Follower, WITH_PORTS), vec![refusing(2), refusing(3)]);
+    assert_eq!(presences(&roster), [Serves, Unknown, Unknown]);
+}
+
+#[test]
+fn the_one_voter_that_does_not_follow_leads_without_clients() {
+    let others = vec![serving(2, Role::Follower, WITH_PORTS), silent(3, StatusError::NotServing)];
+    let roster = roster(serving(1, Role::Follower, WITH_PORTS), others);
+    assert_eq!((roster.leader, presences(&roster)), (Some(ServerId(3)), vec![Serves, Serves, InSync]));
+}
+
+#[test]
+fn a_server_with_another_id_is_not_taken_for_the_member() {
+    let same_again = Visit { address: refusing(2).address, ..serving(1, Role::Leader, WITH_PORTS) };
+    let roster = roster(serving(1, Role::Leader, WITH_PORTS), vec![same_again]);
+    assert_eq!(presences(&roster), [Serves, Unknown, Unknown]);
+}
+
+#[test]
+fn a_zoo_cfg_names_the_members_of_servers_that_only_allow_srvr() {
+    let nameless = |id, role| Visit { id: None, members: None, ..serving(id, role, "") };
+    let roster = Roster::of(&Findings {
+        given: vec![nameless(1, Role::Follower)],
+        others: vec![nameless(2, Role::Leader), nameless(3, Role::Follower)],
+        listed: Ensemble::parse(WITHOUT_PORTS).ok(),
+        own: Some(ServerId(1)),
+        has_tls: false,
+    });
+    assert_eq!((roster.leader, presences(&roster)), (Some(ServerId(2)), vec![Serves; 3]));
+}
+
+#[test]
+fn the_margin_follows_the_weights() {
+    let lines = format!("{WITH_PORTS}\nweight.1=3");
+    let others = vec![serving(2, Role::Follower, &lines), serving(3, Role::Follower, &lines)];
+    assert_eq!(roster(serving(1, Role::Leader, &lines), others).margin(), Margin::NoSpare);
+}
