@@ -211,7 +211,7 @@ fn a_server_that_has_lost_its_disk_does_not_vote_before_it_has_everything() {
     }
     strict.start();
     assert!(strict.servers.iter().all(|server| !server.dir.join("initialize").exists()));
-    assert!(strict.servers[2].log().contains("the file \"initialize\" does not exist"), "{}", strict.servers[2].log());
+    assert!(strict.servers[2].log().contains("not marked as new"), "{}", strict.servers[2].log());
     all_have(&strict, &write(&strict.servers[2], "a", 3));
 }
 

@@ -96,7 +96,8 @@ class DataCommands(EnsembleTest):
         for command in COMMANDS.keys() - {"purge"}:
             self.assertNotEqual(self.run_on(command, copy).returncode, 0, command)
 
-    def test_none_follows_a_directory_to_data_outside_of_it(self):
+    def test_none_follows_a_copy_without_data_to_the_data_of_the_original(self):
+        shutil.copy(self.config, self.folder)
         for command in COMMANDS:
             self.assertIn(f"give {self.config}", self.run_on(command, self.config.parent).stderr, command)
 

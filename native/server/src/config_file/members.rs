@@ -80,10 +80,7 @@ pub fn my_id(data_dir: &Path, servers: &BTreeMap<ServerId, ServerLine>) -> Resul
 
     let text = match text::read(&file) {
         Ok(text) => text,
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => {
-            let what = format!("the file does not exist; create it and write this server's id into it (one of {ids})");
-            return Err(wrong(what));
-        }
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Err(wrong(why_missing(data_dir, &ids))),
         Err(error) => return Err(wrong(format!("can't read the file: {error}"))),
     };
 
@@ -100,6 +97,15 @@ pub fn my_id(data_dir: &Path, servers: &BTreeMap<ServerId, ServerLine>) -> Resul
         )));
     }
     Ok(ServerId(id))
+}
+
+/// A missing `myid` is often the first sign of missing data, which a new file would only hide.
+fn why_missing(data_dir: &Path, ids: &str) -> String {
+    let found = if data_dir.exists() { "the file does not exist" } else { "its directory does not exist" };
+    format!(
+        "{found}. If the disk of dataDir is not mounted, mount it. If the data was moved, or the path is mistyped, correct \
+         dataDir. Only if this server is new, or its data is gone for good, write its id (one of {ids}) into this file"
+    )
 }
 
 #[cfg(test)]

@@ -74,8 +74,13 @@ pub use zebu_config_file::properties;
 pub use zoo_cfg::ZooCfg;
 
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use zebu_config_file::{error, mistakes, origin, timeouts, usage};
+
+/// The configuration file that `path` stands for: itself, or the `zoo.cfg` in it.
+pub fn file_at(path: &Path) -> PathBuf {
+    if path.is_dir() { path.join("zoo.cfg") } else { path.into() }
+}
 
 impl ZooCfg {
     /// Reads and checks `path`, which is `zoo.cfg` or its directory, the Java settings, and the file `myid`.
@@ -83,7 +88,7 @@ impl ZooCfg {
     /// # Errors
     /// `zoo.cfg` or a script can't be read, or has a syntax error. All other errors are in the review.
     pub fn review(path: &Path, args: &JavaArgs) -> Result<Review<ZooCfg>, ConfigError> {
-        let file = if path.is_dir() { path.join("zoo.cfg") } else { path.into() };
+        let file = file_at(path);
         let bytes = fs::read(&file).map_err(|error| ConfigError::Unreadable { file: file.clone(), error })?;
         ZooCfg::review_bytes(&file, &bytes, JavaSettings::read(&file, args, java::environment())?)
     }

@@ -344,9 +344,7 @@ fn read_data_in_thread(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Started
 
 /// Locks the data directories and recovers their content.
 fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Started), ServeError> {
-    if !cfg.storage.create_dirs {
-        Dirs::require(&cfg.data_dir, &cfg.data_log_dir)?;
-    }
+    start::require_folders(cfg)?;
     let dirs = Dirs::open(&cfg.data_dir, &cfg.data_log_dir)?;
     // An earlier run may have saved a backup from memory, because its files were removed. Files are also removed on
     // purpose, for example by a test. So such a backup only causes a warning, and never stops a start.

@@ -2,6 +2,7 @@
 
 use crate::platform::dir_lock::DirLock;
 use crate::platform::file::{create_dirs, inherit_owner};
+use crate::store::new_mark::NewMark;
 use crate::support::files::{self, FileError};
 use std::fs::TryLockError;
 use std::path::{Path, PathBuf};
@@ -54,6 +55,11 @@ impl Folders {
     /// Each folder once, that of the log first.
     pub fn each(&self) -> impl Iterator<Item = &Path> {
         self.are_two().then_some(self.logs.as_path()).into_iter().chain([self.snapshots.as_path()])
+    }
+
+    /// The mark of the directories that contain them.
+    pub fn new_mark(&self) -> NewMark {
+        NewMark::of(files::folder_of(&self.snapshots), files::folder_of(&self.logs))
     }
 
     /// Whether a Zebu server is running on them. Apache's server takes no lock.

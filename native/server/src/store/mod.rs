@@ -6,6 +6,7 @@
 //! | `thread` | Executes the core's storage effects, strictly in order |
 //! | [`log`], [`snapshots`], [`epochs`] | Apache's files |
 //! | [`manifest`] | Zebu's record of what these files must contain. `old_markers` reads those of earlier releases. |
+//! | [`new_mark`] | The file that marks a directory as new |
 //! | `replace`, [`kept`] | Truncate or replace the data, and set aside what may be its last copy |
 //! | [`operator`] | Commands that change the files of a stopped server |
 //! | [`backup`], [`inspect`], [`purge`] | Other tools |
@@ -23,6 +24,7 @@ pub(crate) mod live_snapshot;
 pub mod log;
 pub mod manifest;
 pub(crate) mod members;
+pub mod new_mark;
 mod old_markers;
 pub mod operator;
 mod output;

@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use zebu_protocol::disk::names;
+use zebu_protocol::id::Zxid;
 use zebu_protocol::recovery::verdict::{EpochFile, Mismatch};
 use zebu_server::config_file::{ConfigError, DataDirs, properties};
 use zebu_server::store::dir::Folders;
@@ -46,6 +47,8 @@ pub enum LocationError {
         .dir.display(), .named.display(), .dir.join("zoo.cfg").display()
     )]
     DataOutside { dir: PathBuf, named: PathBuf },
+    #[error("{} is marked as new: its server has no data yet", .dir.display())]
+    New { dir: PathBuf, location: Box<Location> },
     #[error("{} is a single snapshot or log; give its directory, or the server's zoo.cfg", .0.display())]
     SingleFile(PathBuf),
     #[error(
@@ -72,7 +75,7 @@ pub enum LocationError {
 }
 
 impl Location {
-    /// `path` is a `zoo.cfg`, a directory with one and its data, a `dataDir` or its `version-2`.
+    /// `path` is a `zoo.cfg`, a directory with one, a `dataDir` or its `version-2`.
     pub fn find(path: &Path, log_dir: Option<&Path>) -> Result<Location, LocationError> {
         let is_file = path.metadata().map_err(FileError::new("can't open", path))?.is_file();
         if is_file && has_name_of_data(path) {
@@ -85,6 +88,7 @@ impl Location {
         if Folders::find(path, None).is_err() && path.join("zoo.cfg").is_file() {
             return Location::of_home(path, log_dir);
         }
+        require_used(Folders::of(path, log_dir.unwrap_or(path)), None)?;
         Ok(Location { folders: Folders::find(path, log_dir)?, config: None, retain: None })
     }
 
@@ -93,7 +97,12 @@ impl Location {
         let file = dir.join("zoo.cfg");
         let DataDirs { data, logs, retain } = DataDirs::read(&file)?;
         let Some(own_data) = find_inside(dir, &data) else {
-            return Err(LocationError::DataOutside { dir: dir.into(), named: data });
+            // Data that lies beside another `zoo.cfg` belongs to that one.
+            let beside_data = files::folder_of(&data).join("zoo.cfg");
+            if beside_data.is_file() && !files::is_same(&beside_data, &file) {
+                return Err(LocationError::DataOutside { dir: dir.into(), named: data });
+            }
+            return Location::of_config(&file, log_dir);
         };
         if files::is_same(&own_data, &data) {
             return Location::of_config(&file, log_dir);
@@ -106,6 +115,8 @@ impl Location {
 
     fn of_config(file: &Path, log_dir: Option<&Path>) -> Result<Location, LocationError> {
         let DataDirs { data, logs, retain } = DataDirs::read(file)?;
+        require_used(Folders::of(&data, &logs), Some(file))?;
+
         let folder = |key, dir: PathBuf| match Folders::find(&dir, None) {
             Ok(found) => Ok(found.snapshots),
             Err(_) => Err(LocationError::NamesNoData { file: file.into(), key, dir }),
@@ -147,6 +158,23 @@ impl Location {
         let left_out = files::logs(snapshots)?.into_iter().find(|(first, _)| used.iter().all(|(own, _)| own != first));
         left_out.map_or(Ok(()), |(_, log)| Err(LocationError::LogLeftOut { log, dir: logs.clone() }))
     }
+}
+
+/// Fails if the directories are marked as new, and their server has stored no transaction yet.
+fn require_used(folders: Folders, config: Option<&Path>) -> Result<(), LocationError> {
+    if !folders.new_mark().exists() {
+        return Ok(());
+    }
+
+    // A server that waits for its first leader has written the snapshot of an empty tree.
+    let snapshots = files::if_present(&folders.snapshots, files::snapshots)?;
+    let has_logs = !files::if_present(&folders.logs, files::logs)?.is_empty();
+    if has_logs || snapshots.iter().any(|(zxid, ..)| *zxid > Zxid::ZERO) {
+        return Ok(());
+    }
+    let dir = files::folder_of(&folders.snapshots).into();
+    let location = Box::new(Location { folders, config: config.map(PathBuf::from), retain: None });
+    Err(LocationError::New { dir, location })
 }
 
 /// Fails if the `dataDir` of `config` doesn't exist. A command would then seem to work, but miss the server's data.

@@ -12,10 +12,8 @@ use jiff::Timestamp;
 use std::fs;
 use std::path::{Path, PathBuf};
 use zebu_server::platform::file::{create_dirs, inherit_owner};
+use zebu_server::store::new_mark;
 use zebu_server::support::files::{self, FileError};
-
-/// The file in `dataDir` that allows a first start.
-const MARK: &str = "initialize";
 
 /// The files that an earlier `zebu init` may have written. They don't fit the new configuration.
 const EARLIER_FILES: [&str; 7] = [
@@ -56,7 +54,7 @@ pub fn install(plan: &Plan, place: &Place) -> Result<Vec<String>, InitError> {
     if place.before == Before::Unwanted {
         lines.extend(set_aside(plan, place, &String::from_utf8_lossy(&text))?);
     }
-    files::remove(&place.data_dir.join(MARK))?;
+    files::remove(&place.data_dir.join(new_mark::NAME))?;
     for NewFile { path, content, readers } in &new_files {
         write(path, content, *readers, Some(owned_like))?;
         lines.push(format!("wrote {}", path.display()));
@@ -74,7 +72,8 @@ fn new_files(plan: &Plan, place: &Place) -> Vec<NewFile> {
         all.push(NewFile { path: place.data_dir.join("myid"), content, readers: Readers::Everybody });
     }
     if plan.is_founder() && !place.has_data {
-        all.push(NewFile { path: place.data_dir.join(MARK), content: Vec::new(), readers: Readers::Everybody });
+        let content = new_mark::TEXT.into();
+        all.push(NewFile { path: place.data_dir.join(new_mark::NAME), content, readers: Readers::Everybody });
     }
     for (name, content) in &plan.setup.files {
         let readers = if name == names::AUTHORITY { Readers::Everybody } else { Readers::Owner };

@@ -135,7 +135,7 @@ impl LogMove {
 
     fn require_whole(&self, records: &Records) -> Result<(), OperatorError> {
         let folders = &self.source.folders;
-        if !folders.snapshots.exists() {
+        if !folders.snapshots.exists() && !folders.new_mark().exists() {
             return Err(OperatorError::Refused(format!(
                 "{}: there is no data. Check that its disk is mounted. For a new server, just set dataLogDir",
                 folders.snapshots.display()
@@ -196,6 +196,10 @@ impl LogMove {
     pub fn carry_out(mut self) -> Result<(), OperatorError> {
         if self.edits_config {
             log_dir::require_writable(&self.config).map_err(|error| self.explain_read_only(&error))?;
+        }
+        // A new server has no folders yet.
+        if !self.source.folders.snapshots.exists() {
+            self.source.create_missing()?;
         }
         let _lock = self.create_target()?;
 

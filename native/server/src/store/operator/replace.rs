@@ -29,6 +29,15 @@ pub struct Replacement {
     has_data: bool,
 }
 
+/// What emptied folders are for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// They get the data of a leader, or a backup.
+    OtherData,
+    /// They are marked as new.
+    NewTree,
+}
+
 /// The data that a restore writes.
 #[derive(Debug)]
 pub struct Restored<'a> {
@@ -120,16 +129,19 @@ impl Replacement {
         unfinished(&self.records).is_some_and(|unfinished| unfinished.starts_with(command))
     }
 
-    /// Leaves the folders as those of a new server. Returns the folder in which the old data is kept.
+    /// Leaves the folders without data. Returns the folder in which the old data is kept.
     ///
     /// # Errors
     /// A file can't be written. `command` can then be repeated.
-    pub fn empty(mut self, command: &str) -> Result<Option<PathBuf>, OperatorError> {
+    pub fn empty(mut self, command: &str, purpose: Purpose) -> Result<Option<PathBuf>, OperatorError> {
         self.dirs.create_missing()?;
         install::resume(self.folders())?;
         let (mut next, kept) = self.set_aside(command, Zxid::ZERO)?;
 
         epochs::remove(&self.folders().snapshots)?;
+        if purpose == Purpose::NewTree {
+            self.folders().new_mark().write()?;
+        }
         self.finish(&mut next)?;
         Ok(kept)
     }
@@ -172,6 +184,7 @@ impl Replacement {
             Manifest { sequence, claim, members, state: State::Unfinished(command.into()), ..Manifest::default() };
         manifest::write(folders, &mut next)?;
 
+        folders.new_mark().remove()?;
         for dir in folders.each() {
             files::data_files(dir)?.iter().try_for_each(|(_, file)| files::remove(file))?;
             files::sync_dir(dir)?;

@@ -114,6 +114,11 @@ impl Acceptance {
         let folders = &self.folders;
         install::resume(folders)?;
 
+        // The operator has accepted an empty tree, which a server without other voters must then be allowed to begin.
+        if self.last == Zxid::ZERO && !cfg.autocreate && cfg.company != Company::OtherVoters {
+            cfg.mark.write()?;
+        }
+
         let mut next = self.next_manifest(cfg.id);
         let mut kept = None;
         if let Some(part) = &self.part {
@@ -187,6 +192,10 @@ fn require_acceptable(survey: &DiskSurvey, cfg: &StartCfg) -> Result<(), AcceptE
     }
     if let Some(misplaced @ (Misplaced::Log(_) | Misplaced::Snapshot)) = records.misplaced() {
         return refuse(Refusal::Misplaced(misplaced));
+    }
+
+    if judge(&survey.findings, cfg.starter()) == Verdict::Refuse(Refusal::Empty) {
+        return refuse(Refusal::Empty);
     }
 
     if let Some(damage) = &survey.damage

@@ -3,6 +3,7 @@
 use super::survey::DiskSurvey;
 use crate::store::dir::Folders;
 use crate::store::log::reader::ReadError;
+use crate::support::files;
 use std::fmt;
 use std::path::Path;
 use zebu_protocol::disk::names;
@@ -102,13 +103,43 @@ impl DiskSurvey {
                  is. Or restore a backup with `zebu restore --replace FILE {config}`",
                 self.describe(fault)
             ),
-            Refusal::Empty => format!(
-                "{}: there is no data, and db.autocreate is false. Check that the disk is mounted, or restore a backup. To \
-                 start with an empty tree, create the file \"initialize\" in this directory",
-                self.folders.snapshots.parent().unwrap_or(&self.folders.snapshots).display()
-            ),
+            Refusal::Empty => explain_empty(files::folder_of(&self.folders.snapshots), config),
         }
     }
+}
+
+fn explain_empty(data_dir: &Path, config: ConfigWord<'_>) -> String {
+    let found = if data_dir.exists() { "there is no data" } else { "the directory does not exist" };
+    format!(
+        "{}: {found}, and db.autocreate is false. If its disk is not mounted, mount it. If the data was moved, or the \
+         path is mistyped, correct dataDir in {config}. {}",
+        data_dir.display(),
+        ways_to_get_data(config)
+    )
+}
+
+/// For an empty server that has nobody to copy from.
+pub fn ways_to_get_data(config: ConfigWord<'_>) -> String {
+    format!(
+        "To restore a backup, run `zebu restore FILE {config}`. To start with an empty tree, run `zebu data reset --new \
+         {config}`"
+    )
+}
+
+/// What an empty member does without a mark, and what an operator can do.
+pub fn explain_unmarked(has_other_voters: bool, config: ConfigWord<'_>) -> String {
+    let found = "the data directory is empty and not marked as new";
+    if !has_other_voters {
+        return format!(
+            "{found}, and there is no other voter to copy data from, so this server will not serve. Stop it, and check \
+             that its disk is mounted. {}",
+            ways_to_get_data(config)
+        );
+    }
+    format!(
+        "{found}, so this server waits for the data of the other members. That is normal if it was added or replaced. \
+         Only if no member has ever had data, stop all and run `zebu data reset --new {config}` on each"
+    )
 }
 
 fn explain_misplaced(misplaced: Misplaced, folders: &Folders, config: ConfigWord<'_>) -> String {

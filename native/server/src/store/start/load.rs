@@ -1,6 +1,7 @@
 //! Starts with the data on disk. Finishes what a crash has left incomplete, and brings the manifest up to date.
 
 use super::epoch_files::{self, Recorded};
+use super::explain::explain_unmarked;
 use super::survey::{Data, DiskSurvey};
 use super::{StartCfg, StartError, Started};
 use crate::metrics::Metrics;
@@ -19,7 +20,7 @@ use zebu_protocol::disk::txn_log::{HEADER_SIZE, LogEnd};
 use zebu_protocol::disk_integrity::DiskIntegrity;
 use zebu_protocol::id::{Epoch, Zxid};
 use zebu_protocol::recovery::manifest::State;
-use zebu_protocol::recovery::verdict::{EmptyStart, Fault, Load, Records};
+use zebu_protocol::recovery::verdict::{Company, Fault, Load, Records};
 use zebu_protocol::server::Recovered;
 use zebu_protocol::tree::Tree;
 use zebu_protocol::tree::replay::Replayed;
@@ -89,19 +90,15 @@ fn report(folders: &Folders, records: &Records, data: &Data, verdict: &Load, cfg
 
     let is_empty = data.reader.last() == Zxid::ZERO && verdict.epochs.current == Epoch(0);
     if is_empty {
-        report_empty(verdict.integrity, cfg.starter().empty_start);
+        report_empty(verdict.integrity, cfg);
     }
 }
 
-fn report_empty(integrity: DiskIntegrity, empty_start: EmptyStart) {
-    if empty_start == EmptyStart::Intended {
-        info!("the data directory is empty and the file \"initialize\" exists: starting as a new server");
+fn report_empty(integrity: DiskIntegrity, cfg: &StartCfg) {
+    if cfg.mark.exists() {
+        info!("the data directory is empty and marked as new (file \"initialize\"): starting as a new server");
     } else if integrity.is_lost() {
-        warn!(
-            "the data directory is empty and the file \"initialize\" does not exist, so this server will not vote until \
-             it has synced with a leader. If the other voters have all data but are no quorum without it, create that \
-             file in dataDir and restart this server. If this is a new ensemble, do that on all servers"
-        );
+        warn!("{}", explain_unmarked(cfg.company == Company::OtherVoters, cfg.config_word()));
     }
 }
 

@@ -16,17 +16,18 @@ use crate::config_file::{RecoveryCfg, ZooCfg};
 use crate::metrics::Metrics;
 use crate::platform::file::{SyncExt as _, open_to_sync};
 use crate::platform::page_cache;
-use crate::store::dir::Folders;
+use crate::store::dir::{DirError, Dirs, Folders};
 use crate::store::manifest::keeper::ManifestKeeper;
+use crate::store::new_mark::NewMark;
 use crate::support::files::{self, FileError, ReadAhead};
 use explain::ConfigWord;
 use repair::PendingRepair;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 use survey::DiskSurvey;
 use zebu_protocol::disk::names::DataFile;
-use zebu_protocol::id::ServerId;
+use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::recovery::verdict::{Company, EmptyStart, Starter, Verdict, judge};
 use zebu_protocol::server::Recovered;
 
@@ -36,6 +37,9 @@ pub enum StartError {
     /// A file can't be read or written.
     #[error("{0} ({advice})", advice = .0.advice())]
     File(#[from] FileError),
+    /// A folder is missing, and may not be created.
+    #[error(transparent)]
+    Dir(#[from] DirError),
     /// The verdict, with its remedy. No file has been changed.
     #[error("{0}")]
     Refused(String),
@@ -50,8 +54,8 @@ pub struct StartCfg {
     pub company: Company,
     /// `db.autocreate`.
     pub autocreate: bool,
-    /// The files that mark empty directories as intended.
-    pub initialize: Vec<PathBuf>,
+    /// The mark of new directories.
+    pub mark: NewMark,
     /// Which files it accepts.
     pub recovery: RecoveryCfg,
     /// The `zoo.cfg`, for the commands in messages.
@@ -73,7 +77,7 @@ impl StartCfg {
             id: cfg.id,
             company,
             autocreate: cfg.storage.autocreate,
-            initialize: vec![cfg.data_log_dir.join("initialize"), cfg.data_dir.join("initialize")],
+            mark: NewMark::of(&cfg.data_dir, &cfg.data_log_dir),
             recovery: cfg.storage.recovery,
             file: cfg.file.clone(),
         }
@@ -81,12 +85,10 @@ impl StartCfg {
 
     /// What the core needs to know for its verdict.
     pub fn starter(&self) -> Starter {
-        let empty_start = if self.initialize.iter().any(|file| file.exists()) {
-            EmptyStart::Intended
-        } else if self.autocreate {
-            EmptyStart::Possible
-        } else {
-            EmptyStart::Forbidden
+        let empty_start = match self.mark.meaning() {
+            Some(meaning) => meaning,
+            None if self.autocreate => EmptyStart::Possible,
+            None => EmptyStart::Forbidden,
         };
         Starter { id: Some(self.id), company: self.company, empty_start }
     }
@@ -95,14 +97,27 @@ impl StartCfg {
     pub fn config_word(&self) -> ConfigWord<'_> {
         ConfigWord(Some(&self.file))
     }
+}
 
-    /// These files are for one start.
-    fn remove_initialize(&self) -> Result<(), FileError> {
-        for file in self.initialize.iter().filter(|file| file.exists()) {
-            files::remove(file)?;
-            files::sync_dir(files::folder_of(file))?;
-        }
-        Ok(())
+/// Fails if a folder is missing, and the server would not start without it. Nothing is created then: on a mount point,
+/// or in a mistyped place, an empty folder would only mislead.
+///
+/// # Errors
+/// The reason, with its remedy.
+pub fn require_folders(cfg: &ZooCfg) -> Result<(), StartError> {
+    if !cfg.storage.create_dirs {
+        Dirs::require(&cfg.data_dir, &cfg.data_log_dir)?;
+    }
+    let folders = Folders::of(&cfg.data_dir, &cfg.data_log_dir);
+    if cfg.storage.autocreate || folders.each().all(Path::exists) {
+        return Ok(());
+    }
+
+    let cfg = StartCfg::of(cfg);
+    let survey = DiskSurvey::of(&folders, cfg.recovery, ReadAhead::On)?;
+    match judge(&survey.findings, cfg.starter()) {
+        Verdict::Refuse(refusal) => Err(StartError::Refused(survey.explain(&refusal, cfg.config_word()))),
+        Verdict::Load(_) | Verdict::Repair(_) | Verdict::Clear => Ok(()),
     }
 }
 
@@ -113,6 +128,17 @@ pub(crate) struct Started {
     pub manifest: Arc<ManifestKeeper>,
     /// Set if it has lost data.
     pub repair: Option<PendingRepair>,
+}
+
+impl Started {
+    /// Whether the server has never had a leader or data.
+    fn is_new(&self) -> bool {
+        self.repair.is_none() && self.recovered.current == Epoch(0) && !self.has_transactions()
+    }
+
+    fn has_transactions(&self) -> bool {
+        self.recovered.tree.applied() > Zxid::ZERO || !self.recovered.entries.is_empty()
+    }
 }
 
 /// Starts from locked folders. `make_room` is called before anything is written, unless the server refuses to start.
@@ -141,7 +167,11 @@ pub(crate) fn start(
             repair::wait_for_leader(survey, verdict, cfg)?
         }
     };
-    cfg.remove_initialize()?;
+
+    // Otherwise the mark stays, until the storage thread writes the first epoch.
+    if !started.is_new() {
+        cfg.mark.remove()?;
+    }
     Ok(started)
 }
 

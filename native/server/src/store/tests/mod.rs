@@ -53,7 +53,7 @@ struct Disk {
 
 fn cfg(company: Company) -> StartCfg {
     let recovery = RecoveryCfg::default();
-    StartCfg { id: ServerId(1), company, autocreate: true, initialize: Vec::new(), recovery, file: "zoo.cfg".into() }
+    StartCfg { id: ServerId(1), company, autocreate: true, mark: Default::default(), recovery, file: "zoo.cfg".into() }
 }
 
 impl Disk {

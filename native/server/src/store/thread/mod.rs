@@ -303,7 +303,9 @@ impl Executor {
             Record::CurrentEpoch(epoch) => {
                 let written = self.write_epoch(epochs::CURRENT, epoch)?;
                 self.settings.manifest.add(|manifest| manifest.current = Some(written));
-                Ok(())
+                // No server acknowledges anything before this epoch is reported as durable. If the mark went first, a
+                // crash in between would leave a founder without either.
+                self.settings.manifest.folders().new_mark().remove()
             }
             Record::DiskIntact => {
                 self.log.sync()?;

@@ -15,7 +15,7 @@ use zebu_server::store::{kept, operator};
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The zoo.cfg of the stopped server.
+    /// The zoo.cfg of the stopped server, or its directory.
     #[arg(value_name = "ZOO_CFG")]
     config: PathBuf,
     /// Only print what is missing, and what would be done.

@@ -27,7 +27,7 @@ enum Action {
     /// incomplete copy, for damage without a backup, and for the directory of another server.
     Accept(accept::Args),
     /// Set the data of a stopped member aside, so that it copies the leader's at its next start. Refuses unless the other
-    /// members can give everything back.
+    /// members can give everything back. With --new, start over with an empty tree.
     Reset(reset::Args),
     /// Move the transaction log of a stopped server to another directory, or back to its snapshots, and edit its zoo.cfg.
     MoveLog(move_log::Args),

@@ -5,13 +5,13 @@ use crate::cmd::disk::{CheckStatus, Failed};
 use indicatif::HumanBytes;
 use serde_json::json;
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use zebu_server::config_file::JavaArgs;
 use zebu_server::store::operator::move_log::LogMove;
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// The zoo.cfg of the stopped server. Its dataLogDir is set to DIR.
+    /// The zoo.cfg of the stopped server, or its directory. Its dataLogDir is set to DIR.
     #[arg(value_name = "ZOO_CFG")]
     config: PathBuf,
     /// The new dataLogDir. Give the dataDir to move the log back to the snapshots.
@@ -45,7 +45,7 @@ pub(super) fn run(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, Faile
         return steps.end(&format!("nothing to move: the log is in {}", plan.to().display()), facts);
     }
 
-    describe(&plan, args).into_iter().try_for_each(|text| steps.say(text))?;
+    describe(&plan, &cfg.file).into_iter().try_for_each(|text| steps.say(text))?;
     if args.dry_run {
         return steps.end("nothing was changed; leave out --dry-run to do this", facts);
     }
@@ -53,7 +53,7 @@ pub(super) fn run(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, Faile
     steps.end("the log is moved; start the server", facts)
 }
 
-fn describe(plan: &LogMove, args: &Args) -> Vec<String> {
+fn describe(plan: &LogMove, config: &Path) -> Vec<String> {
     let mut lines = Vec::new();
     if !plan.files.is_empty() {
         lines.push(format!(
@@ -65,7 +65,7 @@ fn describe(plan: &LogMove, args: &Args) -> Vec<String> {
         ));
     }
 
-    let config = args.config.display();
+    let config = config.display();
     match plan.log_dir() {
         _ if !plan.edits_config => {}
         Some(dir) => lines.push(format!("{config} will get dataLogDir={}", dir.display())),

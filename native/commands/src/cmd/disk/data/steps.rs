@@ -5,20 +5,19 @@ use crate::cmd::disk::{CheckStatus, Failed, flush, line};
 use serde_json::Value;
 use std::io::Write;
 use std::path::Path;
-use zebu_server::config_file::{DataDirs, JavaArgs, ZooCfg};
+use zebu_server::config_file::{DataDirs, JavaArgs, ZooCfg, file_at};
 use zebu_server::store::dir::Folders;
 
 /// Reads the configuration as the server does.
 pub(super) fn read_config(file: &Path, java: &JavaArgs) -> Result<ZooCfg, Failed> {
     let cfg = ZooCfg::review(file, java).and_then(|review| review.result).map_err(|e| e.to_string())?;
-    require_data_dir(file, &cfg.data_dir).map_err(|e| e.to_string())?;
+    require_data_dir(&cfg.file, &cfg.data_dir).map_err(|e| e.to_string())?;
     Ok(cfg)
 }
 
 /// Reads only the directories.
-pub(super) fn read_folders(file: &Path) -> Result<Folders, Failed> {
-    let DataDirs { data, logs, .. } = DataDirs::read(file).map_err(|e| e.to_string())?;
-    require_data_dir(file, &data).map_err(|e| e.to_string())?;
+pub(super) fn read_folders(path: &Path) -> Result<Folders, Failed> {
+    let DataDirs { data, logs, .. } = DataDirs::read(&file_at(path)).map_err(|e| e.to_string())?;
     Ok(Folders::of(&data, &logs))
 }
 

@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use zebu_server::config_file::{ConfigError, JavaArgs, RecoveryCfg, ZooCfg};
-use zebu_server::store::dir::{Dirs, Folders};
+use zebu_server::store::dir::Folders;
 use zebu_server::store::inspect::{LogFacts, SnapshotFacts};
-use zebu_server::store::start::StartCfg;
+use zebu_server::store::start::{self, StartCfg};
 use zebu_server::support::files::{self, FileError};
 
 /// How often the start is tried beside a running server.
@@ -44,6 +44,7 @@ struct FileChecks {
 pub(super) fn run(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, Failed> {
     let location = match Location::find(&args.dir, args.log_dir.as_deref()) {
         Ok(location) => location,
+        Err(LocationError::New { location, .. }) => return report_new(out, &location, args),
         Err(error) => {
             if let LocationError::NamesNoData { file, .. } = &error
                 && args.log_dir.is_none()
@@ -78,21 +79,37 @@ pub(super) fn run(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, Faile
     report(out, checks, &outlook, in_use, args.json)
 }
 
+/// A new server has no files to check.
+fn report_new(out: &mut dyn Write, location: &Location, args: &Args) -> Result<CheckStatus, Failed> {
+    let outlook = match &location.config {
+        Some(file) => outlook_without_files(file, &args.java)?,
+        None => try_start(&location.folders, &Server::Unknown(RecoveryCfg::default()))?,
+    };
+    let checks = FileChecks {
+        lines: vec!["the directory is marked as new, and has no data yet".into()],
+        ..FileChecks::default()
+    };
+    report(out, checks, &outlook, location.folders.in_use(), args.json)
+}
+
 /// A start creates a folder that doesn't exist, so there is a verdict although nothing can be checked.
 fn report_missing_folder(out: &mut dyn Write, file: &Path, args: &Args) -> Result<(), Failed> {
-    let outlook = match read_config(file, &args.java) {
-        Ok(cfg) => match Dirs::require(&cfg.data_dir, &cfg.data_log_dir) {
-            Err(error) if !cfg.storage.create_dirs => Outlook::refusal(error.to_string()),
-            Ok(()) | Err(_) => {
-                try_start(&Folders::of(&cfg.data_dir, &cfg.data_log_dir), &Server::Configured(StartCfg::of(&cfg)))?
-            }
-        },
-        Err(error) => Outlook::refusal(error.to_string()),
-    };
+    let outlook = outlook_without_files(file, &args.java)?;
 
     // The command's own error follows.
     report(out, FileChecks { has_damage: true, ..FileChecks::default() }, &outlook, false, args.json)?;
     flush(out)
+}
+
+fn outlook_without_files(file: &Path, java: &JavaArgs) -> Result<Outlook, Failed> {
+    let cfg = match read_config(file, java) {
+        Ok(cfg) => cfg,
+        Err(error) => return Ok(Outlook::refusal(error.to_string())),
+    };
+    if let Err(error) = start::require_folders(&cfg) {
+        return Ok(Outlook::refusal(error.to_string()));
+    }
+    try_start(&Folders::of(&cfg.data_dir, &cfg.data_log_dir), &Server::Configured(StartCfg::of(&cfg)))
 }
 
 fn read_config(file: &Path, java: &JavaArgs) -> Result<ZooCfg, ConfigError> {
