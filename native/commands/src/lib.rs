@@ -56,6 +56,8 @@ enum Command {
     Cert(cmd::cert::Args),
     /// Run a server, standalone or as a member of an ensemble.
     Serve(cmd::serve::Args),
+    /// Check the configuration of a server, and report what it does with each setting.
+    Check(cmd::check::Args),
     /// Check whether the configuration of an Apache ZooKeeper server works with Zebu.
     Migrate(cmd::migrate::Args),
     /// Run a local ensemble of three servers and the web lab.
@@ -151,6 +153,7 @@ fn run(build: Build) -> ExitCode {
         Command::Init(args) => cmd::init::run(&args),
         Command::Cert(args) => cmd::cert::run(&args),
         Command::Serve(args) => cmd::serve::run(args, cli.log.as_deref()),
+        Command::Check(args) => cmd::check::run(&args),
         Command::Migrate(args) => cmd::migrate::run(args),
         Command::Demo(args) => cmd::demo::run(args, build.lab, cli.log),
         Command::Ensemble(args) => cmd::ensemble::run(args, cli.log.as_deref()),

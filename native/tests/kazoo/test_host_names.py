@@ -114,6 +114,9 @@ class HostNames(EnsembleTest):
         server = self.begin(2, "debian", "other")[1]
         # It has no route to the other server there.
         server.namespaces = ("--mount", "--net")
+        check = ["check" if word == "serve" else word for word in server.command()]
+        self.assertIn("warning: server.1: debian is 127.0.1.1 here, which", subprocess.check_output(check, text=True))
+
         server.start()
         server.wait_for_log(f"debian is 127.0.1.1:{server.election_port} here, which server 2 at 192.0.2.2 can't reach")
         server.wait_for_log(f"debian is 127.0.1.1:{server.client_port} here, which clients on other machines")

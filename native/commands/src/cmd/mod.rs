@@ -4,6 +4,7 @@ pub mod backup;
 #[cfg(feature = "tools")]
 pub mod bench;
 pub mod cert;
+pub mod check;
 pub mod cli;
 pub mod demo;
 pub mod disk;

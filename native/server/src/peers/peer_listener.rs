@@ -2,6 +2,7 @@
 
 use crate::config_file::{ServerLine, ZooCfg, reachable_lines};
 use crate::net::listen::{ListenError, Listener, listen, listen_patiently};
+use crate::net::own_address;
 use crate::support::addresses::IpPreference;
 use crate::support::task;
 use std::net::{IpAddr, SocketAddr};
@@ -124,21 +125,10 @@ impl PeerListener {
     }
 }
 
-/// Called if this server listens only on a loopback address. Warns if another member is on another machine. The usual
-/// cause is Debian's `/etc/hosts`, which gives the machine's own name a loopback address.
+/// Called if this server listens only on a loopback address.
 async fn warn_if_others_are_remote(cfg: ZooCfg, own: String) {
-    for (id, line) in cfg.servers.iter().filter(|(id, _)| **id != cfg.id) {
-        // The election reports a name that can't be resolved.
-        let addresses = cfg.ip_preference.resolve(&line.host, line.election_port).await.unwrap_or_default();
-        let Some(remote) = addresses.first().map(SocketAddr::ip) else { continue };
-        if !remote.is_loopback() && !remote.is_unspecified() {
-            warn!(
-                "server.{}: {own} here, which server {id} at {remote} can't reach. Correct /etc/hosts or this line, or \
-                 set quorumListenOnAllIPs=true",
-                cfg.id
-            );
-            return;
-        }
+    if let Some(warning) = own_address::warning_if_others_are_remote(&cfg, &own).await {
+        warn!("{warning}");
     }
 }
 
