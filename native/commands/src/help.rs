@@ -1,15 +1,23 @@
 //! Breaks texts of the help into lines. clap does that for the options, but would tear tables apart.
 
-/// Texts that clap doesn't lay out fit into so many columns.
+/// The help fits into a terminal of so many columns.
 pub const WIDTH: usize = 80;
 
-/// Breaks `text` into lines. The first begins with `start`, and the others with `indent` spaces.
+/// What `man` leaves of such a terminal, between its margins.
+const MAN_WIDTH: usize = 71;
+
+/// Breaks a text that the manual pages have too. See [`wrap_at`].
 pub fn wrap(start: &str, indent: usize, text: &str) -> String {
+    wrap_at(MAN_WIDTH, start, indent, text)
+}
+
+/// Breaks `text` into lines. The first begins with `start`, and the others with `indent` spaces.
+pub fn wrap_at(width: usize, start: &str, indent: usize, text: &str) -> String {
     let mut lines = Vec::new();
     let mut line = String::from(start);
     let mut has_words = false;
     for word in text.split_whitespace() {
-        if has_words && line.chars().count() + 1 + word.chars().count() > WIDTH {
+        if has_words && line.chars().count() + 1 + word.chars().count() > width {
             lines.push(std::mem::replace(&mut line, " ".repeat(indent)));
         } else if has_words {
             line.push(' ');
@@ -62,12 +70,12 @@ mod tests {
         let words = |count| vec!["word"; count].join(" ");
         let text = format!("{}\n{}\n\nRows:\n  name   {}\n  zebu {}", words(10), words(10), words(16), words(20));
         let expected = [
-            words(16),
-            words(4),
+            words(14),
+            words(6),
             String::new(),
             "Rows:".into(),
-            format!("  name   {}", words(14)),
-            format!("         {}", words(2)),
+            format!("  name   {}", words(12)),
+            format!("         {}", words(4)),
             format!("  zebu {}", words(20)),
         ];
         assert_eq!(lay_out(&text), expected.join("\n"));

@@ -38,7 +38,7 @@ pub fn definition() -> Command {
     for (title, names) in GROUPS {
         let row = |command: &Command| {
             let about = command.get_about().map(ToString::to_string).unwrap_or_default();
-            let about = help::wrap(&" ".repeat(2 + NAME_WIDTH), 2 + NAME_WIDTH, &about);
+            let about = help::wrap_at(help::WIDTH, &" ".repeat(2 + NAME_WIDTH), 2 + NAME_WIDTH, &about);
             format!("  {literal}{:NAME_WIDTH$}{literal:#}{}\n", command.get_name(), about.trim_start())
         };
         // A small build lacks some commands.

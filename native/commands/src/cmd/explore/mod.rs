@@ -38,7 +38,8 @@ Exit code: 0 if all requirements are met, 1 if not, 2 if the input is wrong.
 Examples:
   zebu explore two-sites tie-breaker
   zebu explore one-site tie-breaker --maintenance
-  zebu explore zoo.cfg --site east=1,2 --site west=3,4 --site north=5 --round-trip 30ms
+  zebu explore zoo.cfg --site east=1,2 --site west=3,4 --site north=5 \\
+      --round-trip 30ms
   zebu explore zoo.cfg --survive server,link --max-outage 20s";
 
 /// Try every failure of a deployment.
