@@ -30,9 +30,11 @@ pub fn add(failure: Failure, options: &Options, who: &Who) -> Failure {
 fn for_missing_permission(options: &Options, who: &Who) -> String {
     let has_password = !options.credentials.is_empty() || options.sasl.is_some();
     match who {
-        Who::Operator(file) => {
-            format!("this server's superDigest doesn't match {}, or the server hasn't restarted since", file.display())
-        }
+        Who::Operator(file) => format!(
+            "the server of this session doesn't know the login in {}; give all servers the same superDigest, \
+             and restart them",
+            file.display()
+        ),
         Who::Anonymous | Who::Given | Who::NotOperator(_) if has_password => {
             "check the password, since a wrong one only gives another identity; getAcl shows who is allowed, \
              for create and delete at the parent"
