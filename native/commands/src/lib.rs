@@ -88,7 +88,7 @@ enum Command {
     Recipe(Box<cmd::recipe::Args>),
     /// Save a verified copy of all data, from a running server or from a data directory.
     Backup(Box<cmd::backup::save::Args>),
-    /// Restore a backup on a stopped server.
+    /// Restore a backup on a stopped server, or in a running ensemble.
     Restore(Box<cmd::backup::restore::Args>),
     /// Print, check or truncate transaction logs.
     Log(cmd::disk::log::Args),

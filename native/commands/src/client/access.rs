@@ -71,7 +71,7 @@ pub enum AccessError {
 }
 
 /// What the options and variables ask for.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Access {
     /// The trusted authorities.
     pub ca: Option<Store>,
@@ -79,7 +79,16 @@ pub struct Access {
     pub identity: Option<(Store, Store)>,
     /// Whether a server's certificate must name its host.
     pub check_names: bool,
+    /// Whether the command line asks for TLS, and not just a variable.
+    pub is_tls_an_option: bool,
     pub login: Login,
+}
+
+impl Access {
+    /// The same for a port without TLS, where a certificate is no login.
+    pub fn without_tls(self) -> Access {
+        Access { ca: None, identity: None, check_names: true, is_tls_an_option: false, login: self.login }
+    }
 }
 
 impl AccessFlags {
@@ -96,6 +105,7 @@ impl AccessFlags {
             ca: flags.ca.as_deref().map(store),
             identity: flags.identity()?,
             check_names: !flags.insecure_no_hostname,
+            is_tls_an_option: self.ca.is_some() || self.cert.is_some() || self.client_configuration.is_some(),
             login: flags.login()?,
         };
         if let Some(file) = &flags.client_configuration

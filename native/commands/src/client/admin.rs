@@ -73,15 +73,19 @@ impl Admin {
         }
     }
 
-    async fn get(&self, command: &str) -> Result<(StatusCode, bytes::Bytes), AdminError> {
+    /// A request for a command, which may have a query.
+    pub fn request(&self, command: &str, body: Body) -> Result<Request<Body>, axum::http::Error> {
         let mut request = Request::get(format!("{}/{command}", self.command_url.trim_end_matches('/')))
             .header(header::HOST, self.address.to_string())
             .header(header::CONNECTION, "close");
         if let Some(authorization) = &self.authorization {
             request = request.header(header::AUTHORIZATION, authorization);
         }
-        let request = request.body(Body::empty()).map_err(|error| AdminError::Refused(error.to_string()))?;
+        request.body(body)
+    }
 
+    async fn get(&self, command: &str) -> Result<(StatusCode, bytes::Bytes), AdminError> {
+        let request = self.request(command, Body::empty()).map_err(|error| AdminError::Refused(error.to_string()))?;
         let stream = dial(self.address.clone(), self.tls.clone()).await.map_err(AdminError::Connect)?;
         let response = http::send(stream, request).await.map_err(|_| AdminError::Unexpected)?;
         let status = response.status();

@@ -27,6 +27,9 @@ const REFUSED: &str = "connection refused; is the server running?";
 
 const HANDSHAKE_FAILED: &str = "TLS handshake failed";
 
+/// What to do if a port seems to have TLS.
+pub const TLS_ADVICE: &str = "if this port uses TLS, add --ca and --cert, or give -s the server's zoo.cfg";
+
 /// A TCP connection with or without TLS.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 
@@ -97,8 +100,25 @@ pub fn is_failed_handshake(error: &ConnectError) -> bool {
 /// Classifies a connection error. A failed TLS handshake would fail again.
 pub fn connect_error(error: &io::Error) -> ConnectError {
     match error.kind() {
-        io::ErrorKind::InvalidData => ConnectError::Unreachable(format!("{HANDSHAKE_FAILED}: {error}")),
+        io::ErrorKind::InvalidData => ConnectError::Unreachable(format!("{HANDSHAKE_FAILED}: {}", with_remedy(error))),
         _ => ConnectError::Broken(error.to_string()),
+    }
+}
+
+/// With TLS 1.3, a client learns only at its first read that it needs a certificate.
+fn with_remedy(error: &io::Error) -> String {
+    let text = error.to_string();
+    if text.contains("CertificateRequired") {
+        return "the server requires a certificate; add --cert, or give -s the server's zoo.cfg".into();
+    }
+    text
+}
+
+/// Why a server was given up, with advice if it has behaved like a port with TLS toward a client without it.
+pub fn explain_failure(why: &ConnectError, uses_tls: bool) -> String {
+    match why {
+        ConnectError::NotServing | ConnectError::Protocol(_) if !uses_tls => format!("{why} ({TLS_ADVICE})"),
+        _ => why.to_string(),
     }
 }
 

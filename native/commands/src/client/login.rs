@@ -27,7 +27,7 @@ pub enum HeaderError {
 }
 
 /// What a client logs in with, besides its address and its certificate.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Login {
     pub credentials: Vec<Credential>,
     pub sasl: Option<SaslUser>,

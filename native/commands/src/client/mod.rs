@@ -8,6 +8,7 @@
 
 pub mod access;
 pub mod admin;
+pub mod admin_route;
 mod client_configuration;
 pub mod contact;
 mod dial;

@@ -30,6 +30,15 @@ pub fn address(endpoints: &Endpoints, endpoint: &Endpoint) -> HostPort {
     HostPort { host: host.into(), port: endpoint.port }
 }
 
+/// Whether `given` is a client port of the server, for a command on its host.
+pub fn has_client_address(endpoints: &Endpoints, given: &HostPort) -> bool {
+    endpoints.plain.iter().chain(&endpoints.secure).any(|endpoint| {
+        let listens_on_loopback = endpoint.host.as_deref().is_none_or(is_loopback);
+        let is_by_loopback = listens_on_loopback && is_loopback(&given.host) && given.port == endpoint.port;
+        is_by_loopback || address(endpoints, endpoint) == *given
+    })
+}
+
 /// The client addresses of the server, `own`, and then of the other members, as far as the file tells them.
 pub fn with_members(endpoints: &Endpoints, own: Option<HostPort>, uses_tls: bool) -> Vec<HostPort> {
     let own_port = own.as_ref().map(|own| own.port);
@@ -66,7 +75,8 @@ fn specific(host: &str) -> Option<&str> {
     if host.parse::<IpAddr>().is_ok_and(|address| address.is_unspecified()) { None } else { Some(host) }
 }
 
-fn is_loopback(host: &str) -> bool {
+/// Whether a connection to `host` stays on this machine.
+pub fn is_loopback(host: &str) -> bool {
     host == "localhost" || host.parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 

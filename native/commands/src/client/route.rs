@@ -1,18 +1,17 @@
 //! Where a command finds its servers, and how it logs in there.
 
 use super::access::{self, Access, AccessError, AccessFlags};
-use super::login::{self, AuthFileError, HeaderError, Login};
+use super::login::{AuthFileError, Login};
 use super::own_server::{self, StoresError};
 use super::status::Options;
 use crate::output::say_error;
-use axum::http::HeaderValue;
 use std::fs::File;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 use zebu_client::client::{ConnectString, Credential, HostError, HostPort, SaslUser};
-use zebu_server::config_file::{ConfigError, Endpoints, JavaArgs, ZooCfg};
+use zebu_server::config_file::{ConfigError, Endpoints, JavaArgs, Stores, ZooCfg};
 use zebu_server::tls::{ClientTls, ClientTlsCfg, TlsError};
 
 pub use super::target::Target;
@@ -63,6 +62,13 @@ pub enum Who {
     NotOperator(PathBuf),
 }
 
+impl Who {
+    /// Who the options and variables make a command.
+    pub fn of(access: &Access) -> Who {
+        if access.login.is_empty() && access.identity.is_none() { Who::Anonymous } else { Who::Given }
+    }
+}
+
 /// The servers of a command, and what it needs to talk to them.
 #[derive(Debug)]
 pub struct Route {
@@ -90,15 +96,19 @@ impl Route {
             None => default_target()?,
         };
         let access = flags.read()?;
+        Route::to(target, access)
+    }
+
+    /// The route to `target`, or else to `localhost:2181`. For commands that must not reach a server by default.
+    pub fn to(target: Option<Target>, access: Access) -> Result<Route, RouteError> {
         match target {
             Some(Target::Addresses(servers)) => Route::to_addresses(servers, access),
-            Some(Target::Config(path)) => Route::to_server(Endpoints::read(&path)?, access),
+            Some(Target::Config(path)) => Route::to_server(endpoints(&path)?, access),
             None => Route::to_localhost(access),
         }
     }
 
-    /// The route to `localhost:2181`.
-    pub fn to_localhost(access: Access) -> Result<Route, RouteError> {
+    fn to_localhost(access: Access) -> Result<Route, RouteError> {
         let hosts = vec![HostPort { host: "localhost".into(), port: 2181 }];
         let route = Route::to_addresses(ConnectString { hosts, chroot: Default::default() }, access)?;
         Ok(Route { is_default: true, ..route })
@@ -107,12 +117,15 @@ impl Route {
     /// The route to exactly these addresses. They never get the operator's login.
     pub fn to_addresses(servers: ConnectString, access: Access) -> Result<Route, RouteError> {
         let tls = given_tls(&access)?;
-        let who = if access.login.is_empty() && access.identity.is_none() { Who::Anonymous } else { Who::Given };
+        let who = Who::of(&access);
         let Login { credentials, sasl } = access.login;
         Ok(Route { servers, is_default: false, endpoints: None, tls, credentials, sasl, who })
     }
 
-    fn to_server(endpoints: Endpoints, access: Access) -> Result<Route, RouteError> {
+    /// The route to the server of a `zoo.cfg`, and to the other members.
+    pub fn to_server(endpoints: Endpoints, access: Access) -> Result<Route, RouteError> {
+        // The variables may be meant for another ensemble.
+        let access = if endpoints.secure.is_none() && !access.is_tls_an_option { access.without_tls() } else { access };
         let wants_tls = access.ca.is_some() || access.identity.is_some() || endpoints.enforces_certificates;
         let has_only_tls = endpoints.plain.is_none() && endpoints.secure.is_some();
         let uses_tls = wants_tls || has_only_tls;
@@ -124,11 +137,7 @@ impl Route {
             return Err(RouteError::NoPort(endpoints.file, if uses_tls { " for TLS" } else { "" }));
         };
 
-        let mut tls = None;
-        if uses_tls {
-            let loaded = own_server::tls(&endpoints.stores, &first.host, &access);
-            tls = Some(checked(loaded.map_err(|error| RouteError::Stores(endpoints.file.clone(), error))?));
-        }
+        let tls = if uses_tls { Some(tls_at(&endpoints, &endpoints.stores, &first.host, &access)?) } else { None };
         let (who, Login { credentials, sasl }) = login_at(&endpoints, access)?;
         let servers = ConnectString { hosts, chroot: Default::default() };
         Ok(Route { servers, is_default: false, endpoints: Some(endpoints.into()), tls, credentials, sasl, who })
@@ -145,8 +154,11 @@ impl Route {
 
     /// The settings for a session at one of the servers.
     pub fn options(&self) -> Options {
+        // The operator's login may be valid only at the server of its zoo.cfg.
+        let first = if self.endpoints.is_some() { self.servers.hosts.first().cloned() } else { None };
         Options {
             to: self.servers.clone(),
+            first,
             timeout: Duration::from_secs(10),
             read_only: false,
             credentials: self.credentials.clone(),
@@ -159,11 +171,6 @@ impl Route {
     pub fn options_at(&self, address: &HostPort) -> Options {
         Options { to: ConnectString { hosts: vec![address.clone()], chroot: Default::default() }, ..self.options() }
     }
-
-    /// The header `Authorization` for an AdminServer.
-    pub fn authorization(&self) -> Result<HeaderValue, HeaderError> {
-        login::authorization(&self.credentials, self.sasl.as_ref())
-    }
 }
 
 /// What a command without `--server` talks to; `None` if that is its own default address.
@@ -172,9 +179,27 @@ pub fn default_target() -> Result<Option<Target>, RouteError> {
         return text.parse().map(Some).map_err(RouteError::Variable);
     }
 
+    Ok(operated_dir().map(|dir| Target::Config(dir.into())))
+}
+
+/// [`DEFAULT_DIR`], if this user is the operator of a server there.
+pub fn operated_dir() -> Option<&'static Path> {
+    let dir = Path::new(DEFAULT_DIR);
     // Only `zebu init` writes this file, so the configuration is not the package's sample.
-    let is_operator = File::open(Path::new(DEFAULT_DIR).join(OPERATOR_LOGIN)).is_ok();
-    Ok(if is_operator { Some(Target::Config(DEFAULT_DIR.into())) } else { None })
+    if File::open(dir.join(OPERATOR_LOGIN)).is_ok() { Some(dir) } else { None }
+}
+
+/// Reads a `zoo.cfg`, or the one in a directory.
+pub fn endpoints(path: &Path) -> Result<Endpoints, RouteError> {
+    Ok(Endpoints::read(path)?)
+}
+
+/// TLS for the port of a server's `zoo.cfg` that has these stores.
+pub fn tls_at(endpoints: &Endpoints, stores: &Stores, host: &str, access: &Access) -> Result<ClientTls, RouteError> {
+    let tls =
+        own_server::tls(stores, host, access).map_err(|error| RouteError::Stores(endpoints.file.clone(), error))?;
+    // A server that asks for no certificate doesn't mind what is wrong with its own.
+    Ok(if stores.needs_certificate || access.identity.is_some() { checked(tls) } else { tls })
 }
 
 /// TLS as the options ask for it.
@@ -200,7 +225,7 @@ fn checked(tls: ClientTls) -> ClientTls {
 
 /// The user's own login, or else the operator's.
 pub fn login_at(endpoints: &Endpoints, access: Access) -> Result<(Who, Login), RouteError> {
-    if !access.login.is_empty() || access.identity.is_some() {
+    if Who::of(&access) == Who::Given {
         return Ok((Who::Given, access.login));
     }
 
@@ -211,7 +236,24 @@ pub fn login_at(endpoints: &Endpoints, access: Access) -> Result<(Who, Login), R
         // Reading reports other errors.
         Ok(_) | Err(_) => {
             let login = Login::read(&file)?;
+            warn_of_mismatch(endpoints, &file, &login);
             Ok((Who::Operator(file), login))
         }
+    }
+}
+
+/// A server accepts a wrong password as that of another user, so only ACLs would show the mistake. It is no error, since
+/// the server may have started with other settings.
+fn warn_of_mismatch(endpoints: &Endpoints, file: &Path, login: &Login) {
+    let is_wrong = |credential: &Credential| {
+        credential.scheme == "digest" && !endpoints.is_superuser(credential.auth.as_deref().unwrap_or_default())
+    };
+    if login.credentials.iter().any(is_wrong) {
+        say_error!(
+            "zebu: warning: the operator's login in {} doesn't match DigestAuthenticationProvider.superDigest in {}; copy \
+             the file from a server that has the same superDigest",
+            file.display(),
+            endpoints.file.display()
+        );
     }
 }

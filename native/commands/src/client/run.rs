@@ -1,6 +1,6 @@
 //! The task of a client. It executes the outputs of the [`Connector`].
 
-use super::dial::{Stream, connect_error, dial, probe};
+use super::dial::{Stream, connect_error, dial, explain_failure, probe};
 use super::status::{Incoming, Options, ReplyTo, Status, TaskCommand};
 use bytes::{Buf as _, Bytes, BytesMut};
 use std::collections::{BTreeMap, VecDeque};
@@ -65,7 +65,10 @@ pub(super) async fn run(
     show: watch::Sender<Status>,
 ) {
     let wished_ms = i32::try_from(options.timeout.as_millis()).unwrap_or(i32::MAX);
-    let connector = Connector::new(options.to, wished_ms, options.read_only, Rng::new(entropy::seed()));
+    let mut connector = Connector::new(options.to, wished_ms, options.read_only, Rng::new(entropy::seed()));
+    if let Some(first) = &options.first {
+        connector = connector.starting_at(first);
+    }
     let mut runner = Runner {
         connector: match options.sasl {
             Some(user) => connector.with_sasl(user, Rng::new(entropy::seed())),
@@ -162,7 +165,7 @@ impl Runner {
             match output {
                 ConnectorOutput::GivenUp { host, why } => {
                     tracing::debug!(%host, %why, "can't use this server");
-                    self.connect_errors.insert(host.clone(), why.to_string());
+                    self.connect_errors.insert(host.clone(), explain_failure(why, self.tls.is_some()));
                 }
                 ConnectorOutput::Event(ClientEvent::Connected { .. }) => self.connect_errors.clear(),
                 _ => {}

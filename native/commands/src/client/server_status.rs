@@ -1,6 +1,6 @@
 //! The status of one server, from the four-letter words `srvr` and `mntr`.
 
-use super::dial::{four_letter_word, is_failed_handshake};
+use super::dial::{TLS_ADVICE, four_letter_word, is_failed_handshake};
 use super::time_limit::timeout;
 use std::fmt;
 use std::str::FromStr;
@@ -199,17 +199,17 @@ impl fmt::Display for StatusError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             StatusError::Connect(error) => write!(f, "down: {error}"),
-            StatusError::Timeout => f.write_str("down: the request timed out; if this port uses TLS, add --ca"),
+            StatusError::Timeout => write!(f, "down: the request timed out; {TLS_ADVICE}"),
             StatusError::NotServing => f.write_str("running, but without a quorum"),
             StatusError::SteppedAside(resource) => {
                 write!(f, "running, but stepped aside: short of {resource}; it returns when it has room (see its log)")
             }
             StatusError::NotAllowed => f.write_str("status unknown: add srvr to the server's 4lw.commands.whitelist"),
-            StatusError::NoAnswer => f.write_str(
-                "down: the server closed the connection without a response; if this port uses TLS, add --ca",
-            ),
+            StatusError::NoAnswer => {
+                write!(f, "down: the server closed the connection without a response; {TLS_ADVICE}")
+            }
             StatusError::Unexpected => {
-                f.write_str("the response is not from a ZooKeeper server; if this port uses TLS, add --ca")
+                write!(f, "the response is not from a ZooKeeper server; {TLS_ADVICE}")
             }
         }
     }

@@ -14,6 +14,8 @@ use zebu_server::tls::ClientTls;
 pub struct Options {
     /// The servers and the chroot.
     pub to: ConnectString,
+    /// The server to try first; `None` for any.
+    pub first: Option<HostPort>,
     /// The requested session timeout. The server may choose another one.
     pub timeout: Duration,
     /// Whether a read-only server, which has no quorum, is accepted.
@@ -30,7 +32,15 @@ impl Options {
     /// For a session at exactly this server, without credentials.
     pub fn to(address: &HostPort, tls: Option<ClientTls>) -> Options {
         let to = ConnectString { hosts: vec![address.clone()], chroot: Default::default() };
-        Options { to, timeout: Duration::from_secs(10), read_only: false, credentials: Vec::new(), sasl: None, tls }
+        Options {
+            to,
+            first: None,
+            timeout: Duration::from_secs(10),
+            read_only: false,
+            credentials: Vec::new(),
+            sasl: None,
+            tls,
+        }
     }
 }
 

@@ -12,11 +12,18 @@ pub enum Target<A = ConnectString> {
     Config(PathBuf),
 }
 
+impl<A> Target<A> {
+    /// Reads a path, or else gives the word to `addresses`.
+    pub fn parse<E>(word: &str, addresses: impl FnOnce(&str) -> Result<A, E>) -> Result<Target<A>, E> {
+        if is_path(word) { Ok(Target::Config(word.into())) } else { addresses(word).map(Target::Addresses) }
+    }
+}
+
 impl<A: FromStr> FromStr for Target<A> {
     type Err = A::Err;
 
     fn from_str(word: &str) -> Result<Target<A>, A::Err> {
-        if is_path(word) { Ok(Target::Config(word.into())) } else { word.parse().map(Target::Addresses) }
+        Target::parse(word, str::parse)
     }
 }
 

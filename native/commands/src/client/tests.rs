@@ -51,6 +51,7 @@ pub(crate) async fn listen() -> (TcpListener, String) {
 
 pub(crate) fn options(to: &str) -> Options {
     Options {
+        first: None,
         to: to.parse().unwrap(),
         timeout: Duration::from_secs(4),
         read_only: false,

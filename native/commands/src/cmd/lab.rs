@@ -1,7 +1,9 @@
 //! `zebu lab`: serves the lab, with running servers, recordings or a data folder in its live mode, or exports it.
 
-use crate::client::access::AccessFlags;
-use crate::client::{login, route};
+use crate::client::access::{self, AccessFlags};
+use crate::client::admin_route::{self, AdminRoute, AdminRouteError};
+use crate::client::login;
+use crate::client::route::{self, Route, Target, Who};
 use crate::cmd::demo::{explain_port, explain_wildcard};
 use crate::lab::collector::Collector;
 use crate::lab::data_folder;
@@ -21,9 +23,6 @@ use zebu_server::stream::Filter;
 use zebu_server::support::entropy;
 use zebu_stream::Decoder;
 
-/// The default of `admin.serverPort`.
-const ADMIN_PORT: u16 = 8080;
-
 /// Arguments of `zebu lab`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
@@ -31,9 +30,9 @@ pub struct Args {
     #[arg(group = "source")]
     file: Option<PathBuf>,
     /// Watch running servers, of Zebu or of Apache. Give AdminServer or client addresses; the port defaults to 8080. One
-    /// is enough if the other members use the same port.
-    #[arg(short, long, alias = "server", group = "source", value_name = "HOST:PORT,…", value_delimiter = ',', value_parser = admin_address)]
-    servers: Vec<HostPort>,
+    /// is enough if the other members use the same port. Or give a server's zoo.cfg, or its directory.
+    #[arg(short, long, alias = "server", group = "source", value_name = "HOST:PORT,…|ZOO_CFG", value_delimiter = ',', value_parser = target)]
+    servers: Vec<Target<HostPort>>,
     /// Open a server's recording: one file, or the directory set as recording.dir in zoo.cfg. Repeat the option for
     /// each server.
     #[arg(long, group = "source", value_name = "PATH")]
@@ -56,7 +55,7 @@ pub struct Args {
     #[arg(long, value_name = "DIR")]
     lab: Option<PathBuf>,
     /// URL path of the AdminServer's commands, as set by admin.commandURL on the servers.
-    #[arg(long, value_name = "PATH", default_value = "/commands", value_parser = one_line)]
+    #[arg(long, value_name = "PATH", default_value = admin_route::DEFAULT_PATH, value_parser = one_line)]
     command_url: String,
     #[command(flatten)]
     access: AccessFlags,
@@ -66,6 +65,10 @@ pub struct Args {
     export: Export,
 }
 
+fn target(text: &str) -> Result<Target<HostPort>, String> {
+    Target::parse(text, admin_address)
+}
+
 fn admin_address(text: &str) -> Result<HostPort, String> {
     if text.trim().starts_with("https://") {
         return Err("write HOST:PORT without https://, and add --ca FILE for TLS".into());
@@ -73,7 +76,7 @@ fn admin_address(text: &str) -> Result<HostPort, String> {
     let text = text.trim().trim_start_matches("http://").trim_end_matches('/');
     let address: HostPort = text.parse().map_err(|error| format!("{error}"))?;
     let has_port = text.ends_with(&format!(":{}", address.port));
-    Ok(if has_port { address } else { HostPort { port: ADMIN_PORT, ..address } })
+    Ok(if has_port { address } else { HostPort { port: admin_route::DEFAULT_PORT, ..address } })
 }
 
 fn one_line(text: &str) -> Result<String, &'static str> {
@@ -116,7 +119,7 @@ async fn serve(mut args: Args, files: LabFiles) -> Result<(), Box<dyn Error>> {
         args.filter.data_bytes = 0;
     }
 
-    let key = access_key(&args)?;
+    let mut key = None;
     let live = if let Some(path) = &args.file {
         Live::File(read_file(path).map_err(|error| format!("can't open {}: {error}", path.display()))?.into())
     } else if !args.data.is_empty() {
@@ -124,7 +127,11 @@ async fn serve(mut args: Args, files: LabFiles) -> Result<(), Box<dyn Error>> {
     } else if !args.recording.is_empty() {
         read_recordings(&args)?
     } else if !args.servers.is_empty() {
-        watch(args)?
+        let watched = Watched::find(args)?;
+        if watched.has_credentials {
+            key = Some(access_key()?);
+        }
+        Live::of(Servers::watch(watched.addresses, watched.access, Collector::start()), None)
     } else {
         Live::Off
     };
@@ -138,26 +145,71 @@ async fn serve(mut args: Args, files: LabFiles) -> Result<(), Box<dyn Error>> {
     Ok(routes::serve(listener, files, live, key).await?)
 }
 
-/// A secret for the lab's address, if the lab reads with credentials that its visitors may not have.
-fn access_key(args: &Args) -> Result<Option<String>, String> {
-    if args.servers.is_empty() {
-        return Ok(None);
-    }
-    let access = args.access.read().map_err(|error| error.to_string())?;
-    if access.login.is_empty() && access.identity.is_none() {
-        return Ok(None);
-    }
-
+/// A secret for the lab's address.
+fn access_key() -> Result<String, String> {
     let bytes = entropy::secret().map_err(|error| format!("the system has no random numbers: {error}"))?;
-    Ok(Some(format!("{:032x}", u128::from_be_bytes(bytes))))
+    Ok(format!("{:032x}", u128::from_be_bytes(bytes)))
 }
 
-fn watch(args: Args) -> Result<Live, Box<dyn Error>> {
-    let given = args.access.read()?;
-    let authorization = login::authorization(&given.login.credentials, given.login.sasl.as_ref())?;
-    let (command_url, tls, filter) = (args.command_url, route::given_tls(&given)?, args.filter);
-    let access = Access { command_url, authorization, tls, filter, is_in_demo: false };
-    Ok(Live::of(Servers::watch(args.servers, access, Collector::start()), None))
+/// The servers that the lab watches.
+struct Watched {
+    addresses: Vec<HostPort>,
+    access: Access,
+    /// Whether the lab reads with credentials that its visitors may not have.
+    has_credentials: bool,
+}
+
+impl Watched {
+    fn find(args: Args) -> Result<Watched, Box<dyn Error>> {
+        let given = args.access.read()?;
+        let mut addresses = Vec::new();
+        for target in &args.servers {
+            match target {
+                Target::Addresses(address) => addresses.push(address.clone()),
+                Target::Config(path) if args.servers.len() == 1 => return Watched::of_config(path, given, args.filter),
+                // The other addresses would get the operator's login.
+                Target::Config(_) => return Err("give -s either one zoo.cfg, or addresses".into()),
+            }
+        }
+
+        let authorization = login::authorization(&given.login.credentials, given.login.sasl.as_ref())?;
+        let has_credentials = authorization != "ip" || given.identity.is_some();
+        let (command_url, tls, filter) = (args.command_url, route::given_tls(&given)?, args.filter);
+        let admin_tls = tls.clone();
+        let access =
+            Access { command_url, authorization, tls, admin_tls, client_port: None, filter, is_in_demo: false };
+        Ok(Watched { addresses, access, has_credentials })
+    }
+
+    fn of_config(path: &Path, given: access::Access, filter: Filter) -> Result<Watched, Box<dyn Error>> {
+        let endpoints = route::endpoints(path)?;
+        let admin = match AdminRoute::to_server(&endpoints, given.clone()) {
+            Ok(route) => Some(route),
+            // The client ports can still be sampled.
+            Err(AdminRouteError::Disabled(_)) => None,
+            Err(error) => return Err(error.into()),
+        };
+        let route = Route::to_server(endpoints, given)?;
+
+        let mut access = Access {
+            command_url: admin_route::DEFAULT_PATH.into(),
+            authorization: login::authorization(&route.credentials, route.sasl.as_ref())?,
+            admin_tls: route.tls.clone(),
+            client_port: route.servers.hosts.first().map(|own| own.port),
+            tls: route.tls,
+            filter,
+            is_in_demo: false,
+        };
+        let mut addresses = route.servers.hosts;
+        if let Some(AdminRoute { admin, .. }) = admin {
+            (addresses, access.command_url, access.admin_tls) = (vec![admin.address], admin.command_url, admin.tls);
+        }
+
+        // With TLS, the lab may show the server's own certificate.
+        let has_certificate = access.tls.is_some() || access.admin_tls.is_some();
+        let has_credentials = has_certificate || matches!(route.who, Who::Given | Who::Operator(_));
+        Ok(Watched { addresses, access, has_credentials })
+    }
 }
 
 fn read_file(path: &Path) -> Result<Vec<u8>, Box<dyn Error>> {

@@ -7,14 +7,15 @@ use super::members::{self, ServerLine};
 use super::observation::{self, Admin};
 use super::settings::{self, State};
 use super::tls::{self, Store};
-use super::{membership, parse, properties, text};
+use super::{membership, parse, properties, security, text};
 use std::collections::BTreeMap;
 use std::fs;
 use std::net::UdpSocket;
 use std::path::{Path, PathBuf};
 use tracing::debug;
 use zebu_config_file::members::{ensemble, server_lines, stands_alone};
-use zebu_protocol::config::Ensemble;
+use zebu_protocol::auth::{self, DigestHash};
+use zebu_protocol::config::{AccessRules, Ensemble, Secret};
 use zebu_protocol::id::ServerId;
 
 /// The ports of a server, its certificates, and the other members.
@@ -24,7 +25,7 @@ pub struct Endpoints {
     pub file: PathBuf,
     /// This server's id, if it is a member or has been one, and this user can find that out.
     pub id: Option<ServerId>,
-    /// The members. Empty for a standalone server.
+    /// The members. A standalone server has at most its own line.
     pub servers: BTreeMap<ServerId, ServerLine>,
     /// The same members, with their groups and weights. `None` without members.
     pub ensemble: Option<Ensemble>,
@@ -38,8 +39,20 @@ pub struct Endpoints {
     pub stores: Stores,
     /// The AdminServer, unless it is turned off.
     pub admin: Option<Admin>,
-    /// The stores of the AdminServer, if it has only HTTPS.
-    pub admin_stores: Option<Stores>,
+    /// How the AdminServer uses TLS, if it does.
+    pub admin_tls: Option<AdminTls>,
+    /// `DigestAuthenticationProvider.superDigest`.
+    super_digest: Option<Secret>,
+    digest_hash: Option<DigestHash>,
+}
+
+/// HTTPS at the AdminServer.
+#[derive(Clone, Debug)]
+pub struct AdminTls {
+    /// Whether it refuses plain HTTP.
+    pub is_required: bool,
+    /// The stores that it shares with the quorum port.
+    pub stores: Stores,
 }
 
 /// An address on which a server listens.
@@ -99,11 +112,21 @@ impl Endpoints {
             enforces_certificates: enforces_certificates(keys)?,
             stores: Stores::read(&file, keys, "ssl", needs_certificate)?,
             admin: observation::admin(keys)?,
-            admin_stores: admin_stores(&file, keys)?,
+            admin_tls: admin_tls(&file, keys)?,
+            super_digest: keys.find("DigestAuthenticationProvider.superDigest").map(|entry| Secret::new(&entry.value)),
+            digest_hash: security::digest_hash(keys)?,
             ensemble: if servers.is_empty() { None } else { Some(ensemble) },
             servers,
             file: file.clone(),
         })
+    }
+
+    /// Whether `user:password` is the login of the superuser.
+    pub fn is_superuser(&self, login: &[u8]) -> bool {
+        let super_digest = self.super_digest.as_ref().map(|digest| digest.reveal().into());
+        let rules = AccessRules { super_digest, ..AccessRules::default() };
+        let ids = auth::authenticate_with(&rules, self.digest_hash, "digest", Some(login), &[]).unwrap_or_default();
+        ids.iter().any(|id| id.scheme == auth::SUPER)
     }
 
     /// This server's own line.
@@ -192,10 +215,11 @@ fn enforces_certificates(keys: &mut Keys<'_>) -> Result<bool, ConfigError> {
     Ok(keys.flag("enforce.auth.enabled", false)? && schemes.split(',').any(|scheme| scheme.trim() == "x509"))
 }
 
-fn admin_stores(file: &Path, keys: &mut Keys<'_>) -> Result<Option<Stores>, ConfigError> {
-    if !keys.flag("admin.forceHttps", false)? {
+fn admin_tls(file: &Path, keys: &mut Keys<'_>) -> Result<Option<AdminTls>, ConfigError> {
+    let is_required = keys.flag("admin.forceHttps", false)?;
+    if !is_required && !keys.flag("admin.portUnification", false)? {
         return Ok(None);
     }
     let needs_certificate = keys.flag("admin.needClientAuth", false)?;
-    Stores::read(file, keys, "ssl.quorum", needs_certificate).map(Some)
+    Ok(Some(AdminTls { is_required, stores: Stores::read(file, keys, "ssl.quorum", needs_certificate)? }))
 }

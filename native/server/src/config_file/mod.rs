@@ -50,7 +50,7 @@ mod zoo_cfg;
 
 pub use data_dirs::DataDirs;
 pub use edit::{ConfigText, escape};
-pub use endpoints::{Endpoint, Endpoints, Stores};
+pub use endpoints::{AdminTls, Endpoint, Endpoints, Stores};
 pub use error::ConfigError;
 pub use jaas::{login, path as jaas_path, users_in};
 pub use java::{JavaArgs, JavaSettings};

@@ -225,6 +225,12 @@ impl Connector {
         Connector { client: self.client.with_sasl(user, rng), ..self }
     }
 
+    /// Makes the client try this one of its servers first.
+    pub fn starting_at(mut self, host: &HostPort) -> Connector {
+        self.rotation.turn_to(host);
+        self
+    }
+
     /// The session.
     pub fn client(&self) -> &Client {
         &self.client

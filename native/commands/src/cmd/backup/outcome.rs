@@ -27,8 +27,18 @@ pub struct WrittenFile {
     pub kept: Option<PathBuf>,
     /// A last line for the operator.
     pub remark: Option<String>,
-    /// Whether the file was only checked, and not written.
-    pub is_dry_run: bool,
+    /// What was done with the file.
+    pub deed: Deed,
+}
+
+/// What a command has done with its file.
+#[derive(Clone, Copy)]
+pub enum Deed {
+    Wrote,
+    WouldWrite,
+    /// A running ensemble serves its content now.
+    Restored,
+    WouldSend,
 }
 
 /// Prints which file was written and what it contains, or the error. Returns the exit code.
@@ -59,12 +69,17 @@ impl WrittenFile {
             warnings: Vec::new(),
             kept: None,
             remark: None,
-            is_dry_run: false,
+            deed: Deed::Wrote,
         }
     }
 
     fn text(&self) -> String {
-        let verb = if self.is_dry_run { "would write" } else { "wrote" };
+        let verb = match self.deed {
+            Deed::Wrote => "wrote",
+            Deed::WouldWrite => "would write",
+            Deed::Restored => "restored the running ensemble from",
+            Deed::WouldSend => "would send the leader",
+        };
         let mut lines = vec![format!("{verb} {}: {}", self.file.display(), self.backup)];
         lines.extend(self.last.iter().map(|txn| format!("last transaction included:  {}", describe(txn))));
         lines.extend(self.next.iter().map(|txn| format!("first transaction left out: {}", describe(txn))));

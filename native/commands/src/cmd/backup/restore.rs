@@ -1,9 +1,13 @@
-//! `zebu restore`: writes a backup into the data directories of a stopped server.
+//! `zebu restore`: writes a backup into the data directories of a stopped server, or sends it to a running ensemble.
 
 use super::directory::{self, DirectoryError};
 use super::later_logs::LaterLogs;
-use super::outcome::{self, WrittenFile};
+use super::outcome::{self, Deed, WrittenFile};
 use super::partial::remove_when_stopped;
+use super::running::{Running, RunningError};
+use crate::client::access::AccessFlags;
+use crate::client::admin_route::{AdminRoute, AdminUrl};
+use crate::client::route::Target;
 use crate::cmd::disk::location;
 use crate::output::say;
 use std::path::{Path, PathBuf};
@@ -12,6 +16,7 @@ use zebu_protocol::disk::names;
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::lineage::Lineage;
 use zebu_server::config_file::{ConfigError, JavaArgs, ZooCfg};
+use zebu_server::platform::file::belongs_to_root;
 use zebu_server::store::backup::Backup;
 use zebu_server::store::backup::past_state::Until;
 use zebu_server::store::kept;
@@ -27,14 +32,30 @@ const COMMAND: &str = "zebu restore";
 
 /// Arguments of `zebu restore`.
 #[derive(Debug, clap::Args)]
-#[command(after_help = "Stop all servers, run this command on each of them with the same backup, then start them.")]
+#[command(after_help = AFTER_HELP, mut_group("AccessFlags", |group| group.conflicts_with("config")))]
 pub struct Args {
     /// The backup: a file written by `zebu backup`, a snapshot of Zebu or Apache ZooKeeper, a data directory
     /// with its logs, or the zoo.cfg that names them.
     file: PathBuf,
-    /// The zoo.cfg of the server to restore. Without --replace, its data directories must have no snapshots or logs.
-    config: PathBuf,
-    /// Set the server's present data aside first. Nothing is deleted.
+    /// The zoo.cfg of the stopped server, or its directory. Without --replace, its data directories must have no snapshots
+    /// or logs.
+    #[arg(required_unless_present = "running")]
+    config: Option<PathBuf>,
+    /// Send the backup to the leader of a running ensemble, which restores it on all servers.
+    #[arg(long, conflicts_with_all = ["config", "log_dir"])]
+    running: bool,
+    /// With --running: the leader's zoo.cfg or its directory, or comma-separated AdminServer addresses that include the
+    /// leader's [env: ZEBU_SERVER] [default: /etc/zebu for its operator, otherwise 127.0.0.1:8080]
+    #[arg(
+        short,
+        long,
+        alias = "servers",
+        value_name = "HOST:PORT,…|ZOO_CFG",
+        value_delimiter = ',',
+        conflicts_with = "config"
+    )]
+    server: Vec<Target<AdminUrl>>,
+    /// Set the present data aside first. Nothing is deleted.
     #[arg(long)]
     replace: bool,
     /// Only check, and print what would be done.
@@ -48,7 +69,13 @@ pub struct Args {
     json: bool,
     #[command(flatten)]
     java: JavaArgs,
+    #[command(flatten)]
+    access: AccessFlags,
 }
+
+const AFTER_HELP: &str = "\
+Stop all servers, run this command on each of them with the same backup, then start them.
+Or leave them running, and run it once with --running on the leader's host.";
 
 #[derive(Debug, thiserror::Error)]
 enum RestoreError {
@@ -75,14 +102,22 @@ enum RestoreError {
 
 /// Runs the command.
 pub fn run(args: &Args) -> ExitCode {
-    outcome::print("restore", restore(args), args.json)
+    match &args.config {
+        Some(config) => outcome::print("restore", restore(args, config), args.json),
+        None => outcome::print("restore", restore_running(args), args.json),
+    }
 }
 
-fn restore(args: &Args) -> Result<WrittenFile, RestoreError> {
-    let cfg = ZooCfg::review(&args.config, &args.java)?.result?;
+fn restore_running(args: &Args) -> Result<WrittenFile, RunningError> {
+    let routes = AdminRoute::find(&args.server, &args.access)?;
+    Running { file: &args.file, replace: args.replace, is_dry_run: args.dry_run }.restore(&routes)
+}
+
+fn restore(args: &Args, config: &Path) -> Result<WrittenFile, RestoreError> {
+    let cfg = ZooCfg::review(config, &args.java)?.result?;
     // A new machine may have no directory yet. But a relative one is more likely somewhere else.
     if args.replace && cfg.data_dir.is_relative() {
-        location::require_data_dir(&args.config, &cfg.data_dir).map_err(DirectoryError::from)?;
+        location::require_data_dir(config, &cfg.data_dir).map_err(DirectoryError::from)?;
     }
     let invalid = |why| RestoreError::Invalid(args.file.clone(), why);
     let (source, later_logs) =
@@ -114,7 +149,8 @@ fn restore(args: &Args) -> Result<WrittenFile, RestoreError> {
         // Members that were left out of the restore must not take the data for an old copy of theirs.
         let lineage = Lineage::of_restore(cfg.id, zxid, backup.accepted_epoch(), entropy::seed());
         let restored = Restored { tree: &tree, accepted: accepted_epoch(backup, &cfg, &plan), lineage, compression };
-        kept = plan.restore(&command_line(args), restored)?;
+        kept = plan.restore(&command_line(args, config), restored)?;
+        warnings.extend(owner_warning(&cfg, &file)?);
     }
 
     // The directory of the backup may be the one that was set aside.
@@ -123,9 +159,28 @@ fn restore(args: &Args) -> Result<WrittenFile, RestoreError> {
     warnings.extend(later_logs.map(|logs| logs.warning(&args.file, moved_to, &folders)));
 
     let remark = kept.as_deref().map(|folder| kept::describe(&folders, folder));
-    let mut written = WrittenFile { file, kept, remark, is_dry_run: args.dry_run, ..source };
+    let deed = if args.dry_run { Deed::WouldWrite } else { Deed::Wrote };
+    let mut written = WrittenFile { file, kept, remark, deed, ..source };
     written.warnings.extend(warnings);
     Ok(written)
+}
+
+/// New files get the owner of their directory. On a new disk that is root, while the server has its own user.
+fn owner_warning(cfg: &ZooCfg, snapshot: &Path) -> Result<Option<String>, FileError> {
+    let is_roots = |path: &Path| belongs_to_root(path).map_err(FileError::new("can't find the owner of", path));
+    if !is_roots(snapshot)? || is_roots(&cfg.file)? {
+        return Ok(None);
+    }
+
+    let mut dirs = vec![cfg.data_dir.as_path(), &cfg.data_log_dir];
+    dirs.dedup();
+    let dirs: Vec<String> = dirs.into_iter().map(|dir| ConfigWord(Some(dir)).to_string()).collect();
+    let config = ConfigWord(Some(&cfg.file));
+    Ok(Some(format!(
+        "the data belongs to root, but {config} doesn't. Unless the server runs as root, run \
+         `chown -R --reference={config} {}` before you start it",
+        dirs.join(" ")
+    )))
 }
 
 /// A reconfiguration must get a higher version than any list of members that this server has.
@@ -136,10 +191,10 @@ fn accepted_epoch(backup: &Backup, cfg: &ZooCfg, plan: &Replacement) -> Epoch {
 }
 
 /// The command that finishes this restore if it is interrupted.
-fn command_line(args: &Args) -> String {
+fn command_line(args: &Args, config: &Path) -> String {
     let word = |path| ConfigWord(Some(path));
     let logs = args.log_dir.as_deref().map(|dir| format!(" --log-dir {}", word(dir))).unwrap_or_default();
-    format!("{COMMAND} --replace {} {}{logs}", word(&args.file), word(&args.config))
+    format!("{COMMAND} --replace {} {}{logs}", word(&args.file), word(config))
 }
 
 /// Makes a backup of a data directory, in a temporary file on the disk that gets the data.

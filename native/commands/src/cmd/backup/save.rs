@@ -1,13 +1,13 @@
 //! `zebu backup`: saves the state of a running ensemble, or of a data directory, in a file.
 
 use super::directory::{self, DirectoryError};
-use super::download::{AdminClient, AdminUrl, DownloadError};
+use super::download::{AdminClient, DownloadError};
 use super::outcome::{self, WrittenFile};
 use super::partial::remove_when_stopped;
 use super::time;
-use crate::client::access::{AccessError, AccessFlags};
-use crate::client::login::{self, HeaderError};
-use crate::client::route::{self, RouteError};
+use crate::client::access::AccessFlags;
+use crate::client::admin_route::{AdminRoute, AdminRouteError, AdminUrl};
+use crate::client::route::Target;
 use crate::cmd::disk;
 use crate::output::say_error;
 use jiff::Timestamp;
@@ -26,7 +26,7 @@ use zebu_server::support::entropy;
 use zebu_server::support::files::{self, FileError};
 
 /// The options that can't be combined with those for a directory.
-const DOWNLOAD_OPTIONS: [&str; 4] = ["server", "auth_file", "timeout", "allow_stale"];
+const DOWNLOAD_OPTIONS: [&str; 7] = ["server", "auth", "auth_file", "jaas", "sasl_user", "timeout", "allow_stale"];
 
 /// Arguments of `zebu backup`.
 #[derive(Debug, clap::Args)]
@@ -49,16 +49,10 @@ pub struct Args {
     /// Without a zone, it is the local time of this machine.
     #[arg(long, value_name = "TIME", group = "until", value_parser = time::parse)]
     until_time: Option<Timestamp>,
-    /// Comma-separated AdminServer addresses (host:port or URL). They are tried in order until a backup succeeds.
-    #[arg(
-        short,
-        long,
-        alias = "servers",
-        value_name = "HOST:PORT,…",
-        value_delimiter = ',',
-        default_value = "127.0.0.1:8080"
-    )]
-    server: Vec<AdminUrl>,
+    /// A server's zoo.cfg or its directory, or comma-separated AdminServer addresses (host:port or URL). They are tried in
+    /// order until a backup succeeds [env: ZEBU_SERVER] [default: /etc/zebu for its operator, otherwise 127.0.0.1:8080]
+    #[arg(short, long, alias = "servers", value_name = "HOST:PORT,…|ZOO_CFG", value_delimiter = ',')]
+    server: Vec<Target<AdminUrl>>,
     #[command(flatten)]
     access: AccessFlags,
     /// Give up on a server that sends nothing for this many milliseconds.
@@ -92,11 +86,7 @@ enum SaveError {
     #[error("a server would take {} for one of its own files; choose another directory or name", .0.display())]
     AmongDataFiles(PathBuf),
     #[error(transparent)]
-    Access(#[from] AccessError),
-    #[error(transparent)]
-    Route(#[from] RouteError),
-    #[error(transparent)]
-    Header(#[from] HeaderError),
+    Route(#[from] AdminRouteError),
     #[error("can't start the async runtime: {0}")]
     Runtime(std::io::Error),
     #[error(transparent)]
@@ -183,33 +173,22 @@ fn from_directory(args: &Args, source: &Path, partial: &Path) -> Result<WrittenF
 }
 
 fn download(args: &Args, partial: &Path) -> Result<Backup, SaveError> {
-    let access = args.access.read()?;
-    let client = AdminClient {
-        authorization: login::authorization(&access.login.credentials, access.login.sasl.as_ref())?,
-        tls: route::given_tls(&access)?,
-        patience: Duration::from_millis(args.timeout.into()),
-        allow_stale: args.allow_stale,
-    };
+    let routes = AdminRoute::find(&args.server, &args.access)?;
+    let patience = Duration::from_millis(args.timeout.into());
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(SaveError::Runtime)?;
-    for url in &args.server {
+    for route in &routes {
         let file = directory::create_private(partial)?;
-        match runtime.block_on(fetch(&client, url, file, partial, args)) {
+        match runtime.block_on(fetch(&AdminClient { route, patience }, file, partial, args)) {
             Ok(backup) => return Ok(backup),
-            Err(error) => say_error!("zebu backup: {url}: {error}"),
+            Err(error) => say_error!("zebu backup: {}: {error}", route.admin.address),
         }
         files::remove(partial)?;
     }
     Err(SaveError::NoServer)
 }
 
-async fn fetch(
-    client: &AdminClient,
-    url: &AdminUrl,
-    mut file: File,
-    partial: &Path,
-    args: &Args,
-) -> Result<Backup, SaveError> {
-    client.snapshot(url, &mut file).await?;
+async fn fetch(client: &AdminClient<'_>, mut file: File, partial: &Path, args: &Args) -> Result<Backup, SaveError> {
+    client.snapshot(args.allow_stale, &mut file).await?;
     file.fsync().map_err(FileError::new("can't sync", partial))?;
     let backup = Backup::open(partial)?;
     if backup.consistency == Consistency::Fuzzy && !args.allow_fuzzy {

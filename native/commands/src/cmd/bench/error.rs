@@ -1,5 +1,6 @@
 //! Errors that end a benchmark.
 
+use super::login::LoginError;
 use std::io;
 use std::path::PathBuf;
 
@@ -24,7 +25,8 @@ pub enum BenchError {
     },
     /// A server accepts connections but opens no session.
     #[error(
-        "{0} accepts no sessions; check its quorum and maxClientCnxns. A TLS port needs --ca, and others don't take it"
+        "{0} accepts no sessions; check its quorum and maxClientCnxns. A TLS port needs --ca and --cert, or -s with the \
+         server's zoo.cfg; other ports don't take --ca"
     )]
     NoSession(String),
     /// A server doesn't use TLS, or one side doesn't trust the other.
@@ -34,6 +36,14 @@ pub enum BenchError {
         host: String,
         /// The reason.
         source: io::Error,
+    },
+    /// A server has not accepted the login.
+    #[error("the login at {host} failed: {source}; check the user and the password")]
+    Login {
+        /// The server.
+        host: String,
+        /// The reason.
+        source: LoginError,
     },
     /// A connection failed under load.
     #[error("connection to {host} failed: {why}")]

@@ -1,12 +1,14 @@
 //! One server of a target, and a blocking connection to it.
 
 use super::error::BenchError;
+use super::login::PendingLogin;
+use crate::client::route::Route;
 use bytes::BytesMut;
 use std::fmt;
 use std::io::{self, Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs as _};
 use std::time::Duration;
-use zebu_client::client::HostPort;
+use zebu_client::client::{Credential, HostPort, SaslUser};
 use zebu_server::tls::{ClientTls, TlsCodec};
 
 /// A server, and how to reach it.
@@ -16,6 +18,8 @@ pub struct Host {
     /// The name that its certificate must have.
     name: String,
     tls: Option<ClientTls>,
+    credentials: Vec<Credential>,
+    sasl: Option<SaslUser>,
 }
 
 impl Host {
@@ -23,11 +27,17 @@ impl Host {
     ///
     /// # Errors
     /// It has no address.
-    pub fn resolve(host: &HostPort, tls: Option<ClientTls>) -> Result<Host, BenchError> {
+    pub fn resolve(host: &HostPort, route: &Route) -> Result<Host, BenchError> {
         let failed = |why: String| BenchError::NoAddress { host: host.to_string(), why };
         let mut found = (host.host.as_str(), host.port).to_socket_addrs().map_err(|error| failed(error.to_string()))?;
         let address = found.next().ok_or_else(|| failed("the name has no address".into()))?;
-        Ok(Host { address, name: host.host.clone(), tls })
+        let (tls, credentials, sasl) = (route.tls.clone(), route.credentials.clone(), route.sasl.clone());
+        Ok(Host { address, name: host.host.clone(), tls, credentials, sasl })
+    }
+
+    /// The login for a new connection.
+    pub fn login(&self) -> PendingLogin {
+        PendingLogin::new(&self.credentials, self.sasl.as_ref())
     }
 
     /// Opens a connection. With TLS, all its bytes have to pass the codec.

@@ -7,6 +7,7 @@ mod error;
 mod host;
 mod kill;
 mod load;
+mod login;
 mod memory;
 mod mix;
 mod multi;
@@ -21,8 +22,8 @@ mod template;
 mod watch;
 mod workload;
 
-use crate::client::access::AccessFlags;
-use crate::client::route;
+use crate::client::access::{self, AccessFlags};
+use crate::client::route::{self, Route};
 use crate::output::{say, say_error};
 use clap::builder::Resettable;
 use error::BenchError;
@@ -34,7 +35,6 @@ use std::process::ExitCode;
 use std::time::Instant;
 use target::Target;
 use workload::Workload;
-use zebu_client::client::ConnectString;
 
 /// Benchmark Zebu or any other ZooKeeper server.
 #[derive(Debug, clap::Args)]
@@ -68,19 +68,13 @@ The exit code is 1 if the benchmark could not be completed.";
 /// The options of all workloads.
 #[derive(Debug, clap::Args)]
 struct Common {
-    /// Comma-separated servers.
-    #[arg(
-        short,
-        long,
-        alias = "servers",
-        value_name = "HOST:PORT,…",
-        default_value = "localhost:2181",
-        conflicts_with = "compare"
-    )]
-    server: ConnectString,
-    /// Compare two ensembles, each given as comma-separated servers.
+    /// Comma-separated servers, or a server's zoo.cfg or its directory. A benchmark is a heavy load, so neither ZEBU_SERVER
+    /// nor /etc/zebu is its default [default: localhost:2181]
+    #[arg(short, long, alias = "servers", value_name = "HOST:PORT,…|ZOO_CFG", conflicts_with = "compare")]
+    server: Option<route::Target>,
+    /// Compare two ensembles, each given as for --server.
     #[arg(long, num_args = 2, value_names = ["A", "B"])]
-    compare: Vec<ConnectString>,
+    compare: Vec<route::Target>,
     /// Name of the ensemble in the report. With --compare, give it once per ensemble.
     #[arg(long, value_name = "NAME")]
     name: Vec<String>,
@@ -156,8 +150,8 @@ pub fn run(args: Args) -> ExitCode {
 
 fn targets(common: &Common) -> Result<Vec<Target>, BenchError> {
     let given = match &common.compare[..] {
-        [] => vec![&common.server],
-        both => both.iter().collect(),
+        [] => vec![common.server.clone()],
+        both => both.iter().cloned().map(Some).collect(),
     };
     for (option, count) in [("--name", common.name.len()), ("--pids", common.pids.len())] {
         if count > given.len() {
@@ -166,12 +160,15 @@ fn targets(common: &Common) -> Result<Vec<Target>, BenchError> {
         }
     }
     let access = common.access.read().map_err(|error| BenchError::Options(error.to_string()))?;
-    let tls = route::given_tls(&access).map_err(|error| BenchError::Options(error.to_string()))?;
     let mut targets = Vec::new();
     for (n, to) in given.into_iter().enumerate() {
         let pids = common.pids.get(n).map_or(Ok(Vec::new()), |text| pids(text))?;
-        let name = common.name.get(n).cloned().unwrap_or_else(|| to.to_string());
-        let target = Target::resolve(name, to, tls.as_ref(), pids, common.session_timeout)?;
+        let route = Route::to(to, access.clone()).map_err(|error| BenchError::Options(error.to_string()))?;
+        if route.is_default && access::variable("ZEBU_SERVER").is_some() {
+            say_error!("zebu bench: measuring {}; to measure ZEBU_SERVER, give it to -s", route.servers);
+        }
+        let name = common.name.get(n).cloned().unwrap_or_else(|| route.servers.to_string());
+        let target = Target::resolve(name, &route, pids, common.session_timeout)?;
         target.processes.cpu_seconds()?;
         targets.push(target);
     }

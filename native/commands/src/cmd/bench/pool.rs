@@ -3,6 +3,7 @@
 
 use super::error::BenchError;
 use super::host::Host;
+use super::login::PendingLogin;
 use super::target::{REQUEST_TIMEOUT, Target, connect_request};
 use bytes::{Bytes, BytesMut};
 use std::io::{self, ErrorKind, Read as _, Write as _};
@@ -57,6 +58,8 @@ pub struct Connection {
     next_xid: i32,
     last_sent: Instant,
     session: Option<ConnectResponse>,
+    /// `None` once the connection has logged in.
+    login: Option<PendingLogin>,
 }
 
 impl Connection {
@@ -89,6 +92,34 @@ impl Connection {
         self.written = 0;
         self.last_sent = Instant::now();
         Ok(true)
+    }
+
+    /// Takes a frame that comes before the connection is ready: the session, or the response to a step of the login.
+    fn on_opening_frame(&mut self, frame: &[u8]) -> Result<(), BenchError> {
+        let Some(login) = &mut self.login else { return Ok(()) };
+        let host = self.host;
+        let next = if self.session.is_none() {
+            let granted = ConnectResponse::decode(Bytes::copy_from_slice(frame)).ok();
+            let granted = granted.filter(|granted| granted.timeout_ms > 0);
+            self.session = Some(granted.ok_or_else(|| BenchError::NoSession(host.to_string()))?);
+            login.begin()
+        } else {
+            let Some(Reply { err, body, .. }) = reply(frame) else {
+                return Err(self.broke("incomplete response header"));
+            };
+            login.on_reply(err, body).map_err(|source| BenchError::Login { host: host.to_string(), source })?
+        };
+
+        match next {
+            Some(frame) => self.out.extend_from_slice(&frame),
+            None => self.login = None,
+        }
+        Ok(())
+    }
+
+    /// The session, once it is open and has logged in.
+    fn ready_session(&self) -> Option<&ConnectResponse> {
+        if self.login.is_some() { None } else { self.session.as_ref() }
     }
 
     fn broke(&self, why: impl ToString) -> BenchError {
@@ -177,6 +208,7 @@ impl Pool {
             next_xid: 0,
             last_sent: Instant::now(),
             session: None,
+            login: Some(host.login()),
         };
         match self.connections.get_mut(n) {
             Some(place) => *place = Some(connection),
@@ -195,7 +227,7 @@ impl Pool {
 
     /// The session of a connection, once it is open.
     pub fn session(&self, n: usize) -> Option<&ConnectResponse> {
-        self.connections.get(n)?.as_ref()?.session.as_ref()
+        self.connections.get(n)?.as_ref()?.ready_session()
     }
 
     /// The `n`th connection.
@@ -244,7 +276,7 @@ impl Pool {
     fn ping_silent(&mut self, now: Instant) -> Result<(), BenchError> {
         for n in 0..self.connections.len() {
             let Some(Some(connection)) = self.connections.get_mut(n) else { continue };
-            let Some(session) = &connection.session else { continue };
+            let Some(session) = connection.ready_session() else { continue };
             let third = Duration::from_millis(u64::try_from(session.timeout_ms / 3).unwrap_or(0));
             if now.saturating_duration_since(connection.last_sent) >= third {
                 connection.out.extend_from_slice(&self.ping);
@@ -304,10 +336,8 @@ impl Pool {
                 usize::try_from(length).map_err(|_| connection.broke(format!("invalid frame length {length}")))?;
             let Some((frame, after)) = after.split_at_checked(size) else { break };
             rest = after;
-            if connection.session.is_none() {
-                let granted = ConnectResponse::decode(Bytes::copy_from_slice(frame)).ok();
-                let granted = granted.filter(|granted| granted.timeout_ms > 0);
-                connection.session = Some(granted.ok_or_else(|| BenchError::NoSession(connection.host.to_string()))?);
+            if connection.login.is_some() {
+                connection.on_opening_frame(frame)?;
                 continue;
             }
             let reply = reply(frame).ok_or_else(|| connection.broke("incomplete response header"))?;
@@ -318,8 +348,8 @@ impl Pool {
         connection.partial.clear();
         connection.partial.extend_from_slice(rest);
 
-        // A TLS handshake needs answers.
-        if connection.session.is_none() { self.flush(n) } else { Ok(()) }
+        // A TLS handshake and a login need answers.
+        if connection.login.is_some() { self.flush(n) } else { Ok(()) }
     }
 }
 

@@ -4,16 +4,15 @@ use super::error::BenchError;
 use super::host::{BlockingStream, Host};
 use super::processes::Processes;
 use super::template;
+use crate::client::route::Route;
 use crate::client::server_status::{Role, ServerStatus};
 use bytes::Bytes;
 use std::io::ErrorKind;
 use std::time::{Duration, Instant};
-use zebu_client::client::ConnectString;
 use zebu_protocol::error::ZkError;
 use zebu_protocol::id::{SessionId, Zxid};
 use zebu_protocol::wire::client::{ConnectRequest, ConnectResponse, ReplyHeader, Request, request_frame};
 use zebu_protocol::wire::frame::split_frame;
-use zebu_server::tls::ClientTls;
 
 /// How long connecting, a handshake or one request may take.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -39,14 +38,8 @@ impl Target {
     ///
     /// # Errors
     /// A name has no address.
-    pub fn resolve(
-        name: String,
-        to: &ConnectString,
-        tls: Option<&ClientTls>,
-        pids: Vec<u32>,
-        session_timeout_ms: i32,
-    ) -> Result<Target, BenchError> {
-        let hosts = to.hosts.iter().map(|host| Host::resolve(host, tls.cloned())).collect::<Result<_, _>>()?;
+    pub fn resolve(name: String, route: &Route, pids: Vec<u32>, session_timeout_ms: i32) -> Result<Target, BenchError> {
+        let hosts = route.servers.hosts.iter().map(|host| Host::resolve(host, route)).collect::<Result<_, _>>()?;
         Ok(Target { name, hosts, processes: Processes { pids }, session_timeout_ms })
     }
 
@@ -105,7 +98,25 @@ impl Session {
 
         let granted = ConnectResponse::decode(frame).ok().filter(|granted| granted.timeout_ms > 0);
         let granted = granted.ok_or_else(|| BenchError::NoSession(host.to_string()))?;
-        Ok(Session { stream, host: host.clone(), xid: 0, granted })
+        let mut session = Session { stream, host: host.clone(), xid: 0, granted };
+        session.log_in()?;
+        Ok(session)
+    }
+
+    fn log_in(&mut self) -> Result<(), BenchError> {
+        let host = &self.host;
+        let broke = |why: String| BenchError::Broke { host: host.to_string(), why };
+        let mut login = host.login();
+        let mut next = login.begin();
+        while let Some(frame) = next {
+            self.stream.send(&frame).map_err(|error| broke(error.to_string()))?;
+            let reply = ReplyHeader::decode(next_frame(&mut self.stream, host)?);
+            let (header, body) = reply.map_err(|error| broke(error.to_string()))?;
+            next = login
+                .on_reply(header.err, &body)
+                .map_err(|source| BenchError::Login { host: host.to_string(), source })?;
+        }
+        Ok(())
     }
 
     /// Sets how long a response may take.

@@ -78,8 +78,15 @@ struct Client {
 impl Client {
     fn start(id: ClientId, servers: BTreeMap<ServerId, HostPort>, collector: Collector) -> mpsc::Sender<Typed> {
         let to = ConnectString { hosts: servers.values().cloned().collect(), chroot: Default::default() };
-        let options =
-            Options { to, timeout: SESSION_TIMEOUT, read_only: false, credentials: Vec::new(), sasl: None, tls: None };
+        let options = Options {
+            to,
+            first: None,
+            timeout: SESSION_TIMEOUT,
+            read_only: false,
+            credentials: Vec::new(),
+            sasl: None,
+            tls: None,
+        };
         let (handle, events) = client::start(options);
         let (sender, requests) = mpsc::channel(LINES);
         let client =

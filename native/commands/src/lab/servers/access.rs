@@ -19,7 +19,12 @@ pub struct Access {
     pub command_url: String,
     /// The header `Authorization`.
     pub authorization: HeaderValue,
+    /// For client ports.
     pub tls: Option<ClientTls>,
+    /// For AdminServers.
+    pub admin_tls: Option<ClientTls>,
+    /// The client port in a given `zoo.cfg`. An AdminServer doesn't tell a port with TLS.
+    pub client_port: Option<u16>,
     pub filter: Filter,
     /// Whether the demo runs the servers. Then it is no problem if one is down or paused.
     pub is_in_demo: bool,
@@ -29,7 +34,15 @@ impl Access {
     /// How the demo reads its own servers.
     pub fn of_demo() -> Access {
         let (command_url, authorization) = ("/commands".into(), HeaderValue::from_static("ip"));
-        Access { command_url, authorization, tls: None, filter: Filter::default(), is_in_demo: true }
+        Access {
+            command_url,
+            authorization,
+            tls: None,
+            admin_tls: None,
+            client_port: None,
+            filter: Filter::default(),
+            is_in_demo: true,
+        }
     }
 
     /// The AdminServer at an address, with the user's credentials.
@@ -43,7 +56,7 @@ impl Access {
             address: address.clone(),
             command_url: self.command_url.clone(),
             authorization: None,
-            tls: self.tls.clone(),
+            tls: self.admin_tls.clone(),
         }
     }
 

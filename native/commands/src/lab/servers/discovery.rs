@@ -138,7 +138,10 @@ impl Search {
         self.has_told = true;
 
         let mut state = self.servers.state.lock();
-        state.client_ports.extend(client_port);
+        // That is the plain port.
+        if self.servers.access.client_port.is_none() {
+            state.client_ports.extend(client_port);
+        }
         let members = members.filter(|_| state.members.is_none());
         drop(state);
         members.into_iter().for_each(|members| self.servers.learn(members));

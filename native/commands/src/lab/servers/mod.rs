@@ -66,7 +66,8 @@ impl Servers {
     /// Starts to watch the servers at these addresses, and the other members of their ensemble.
     pub fn watch(addresses: Vec<HostPort>, access: Access, collector: Collector) -> Servers {
         let given: BTreeSet<HostPort> = addresses.into_iter().collect();
-        let state = Arc::new(Mutex::new(State { given: given.clone(), ..State::default() }));
+        let client_ports = access.client_port.into_iter().collect();
+        let state = Arc::new(Mutex::new(State { given: given.clone(), client_ports, ..State::default() }));
         let servers = Servers { access: Arc::new(access), collector, began: Instant::now(), state };
 
         for address in given {

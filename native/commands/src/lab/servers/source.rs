@@ -47,7 +47,7 @@ enum SourceError {
     Closed,
     #[error(
         "this is neither an AdminServer nor a client port that answers. If the port uses TLS, add --ca (and --cert if \
-         it requires a client certificate)"
+         it requires a client certificate), or give -s the server's zoo.cfg"
     )]
     NotHttp,
     #[error(
@@ -59,7 +59,10 @@ enum SourceError {
     ClientPort(IdentityError),
     #[error("the user gave another address of this server")]
     Replaced,
-    #[error("access denied ({0}); use `zebu lab --auth-file` with a user that has all permissions on /")]
+    #[error(
+        "access denied ({0}); give -s the server's zoo.cfg as its operator, or use `zebu lab --auth-file` with a user \
+         that has all permissions on /"
+    )]
     Denied(String),
     #[error(
         "this server is ignored, because {1} has the same server id ({0}); list each server only once, and don't mix \
@@ -293,7 +296,7 @@ impl Source {
 
     /// Requests the event stream.
     async fn open(&self) -> Result<Body, SourceError> {
-        let (address, Access { command_url, authorization, filter, tls, is_in_demo }) =
+        let (address, Access { command_url, authorization, filter, admin_tls, is_in_demo, .. }) =
             (&self.address, &*self.servers.access);
         // With HTTP/1.0 the server needn't divide the stream into chunks.
         let request = Request::get(format!("{}/events?{}", command_url.trim_end_matches('/'), filter.to_query()))
@@ -302,7 +305,7 @@ impl Source {
             .header(header::AUTHORIZATION, authorization)
             .body(Body::empty())?;
 
-        let stream = client::dial(address.clone(), tls.clone()).await.map_err(SourceError::Connect)?;
+        let stream = client::dial(address.clone(), admin_tls.clone()).await.map_err(SourceError::Connect)?;
         let Ok(response) = http::send(stream, request).await else {
             return Err(if *is_in_demo { SourceError::Closed } else { SourceError::NotHttp });
         };

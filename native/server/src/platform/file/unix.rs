@@ -96,6 +96,11 @@ pub fn inherit_owner(path: &Path, model: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// Whether root owns `path`.
+pub fn belongs_to_root(path: &Path) -> io::Result<bool> {
+    Ok(path.metadata()?.uid() == ROOT)
+}
+
 /// The identity of an open file.
 pub fn id(file: &File) -> io::Result<FileId> {
     Ok(id_in(&file.metadata()?))

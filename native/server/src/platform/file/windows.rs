@@ -106,6 +106,11 @@ pub fn inherit_owner(_path: &Path, _model: &Path) -> io::Result<()> {
     Ok(())
 }
 
+/// Windows has no such user.
+pub fn belongs_to_root(_path: &Path) -> io::Result<bool> {
+    Ok(false)
+}
+
 /// The identity of an open file.
 pub fn id(file: &File) -> io::Result<FileId> {
     information(file).map(|file| FileId { device: file.volume_serial_number(), inode: file.file_index() })

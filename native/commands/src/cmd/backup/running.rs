@@ -1,0 +1,69 @@
+//! The steps of `zebu restore --running`.
+
+use super::outcome::{Deed, WrittenFile};
+use super::upload::{self, UploadError};
+use crate::client::admin_route::{AdminRoute, AdminRouteError};
+use crate::cmd::disk::location;
+use std::io;
+use std::path::{Path, PathBuf};
+use zebu_client::client::HostPort;
+use zebu_server::store::backup::Backup;
+use zebu_server::store::snapshots::Unusable;
+
+/// Why a running ensemble was not restored.
+#[derive(Debug, thiserror::Error)]
+pub enum RunningError {
+    #[error(transparent)]
+    Route(#[from] AdminRouteError),
+    #[error("--running takes a single file; make one with `zebu backup FILE --from {}`", .0.display())]
+    NotAFile(PathBuf),
+    #[error("{} is not a usable backup: {}", .0.display(), .1)]
+    Invalid(PathBuf, Unusable),
+    #[error("can't start the async runtime: {0}")]
+    Runtime(io::Error),
+    /// With the reason of each server.
+    #[error("{}", .0.join("\n"))]
+    NoLeader(Vec<String>),
+    #[error("{0}: {1}")]
+    Upload(HostPort, UploadError),
+}
+
+/// A restore of a running ensemble.
+pub struct Running<'a> {
+    pub file: &'a Path,
+    /// Whether the ensemble may have data.
+    pub replace: bool,
+    pub is_dry_run: bool,
+}
+
+impl Running<'_> {
+    /// Checks the backup, and sends it to the leader among `routes`.
+    pub fn restore(&self, routes: &[AdminRoute]) -> Result<WrittenFile, RunningError> {
+        if location::is_location(self.file) {
+            return Err(RunningError::NotAFile(self.file.into()));
+        }
+        let backup = Backup::open(self.file).map_err(|why| RunningError::Invalid(self.file.into(), why))?;
+
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        let runtime = runtime.map_err(RunningError::Runtime)?;
+        let leader = runtime.block_on(find_leader(routes))?;
+        if !self.is_dry_run {
+            let sent = runtime.block_on(upload::send(leader, self.file, self.replace));
+            sent.map_err(|error| RunningError::Upload(leader.admin.address.clone(), error))?;
+        }
+
+        let deed = if self.is_dry_run { Deed::WouldSend } else { Deed::Restored };
+        Ok(WrittenFile { deed, ..WrittenFile::new(self.file.into(), backup) })
+    }
+}
+
+async fn find_leader(routes: &[AdminRoute]) -> Result<&AdminRoute, RunningError> {
+    let mut reasons = Vec::new();
+    for route in routes {
+        match upload::require_leader(route).await {
+            Ok(()) => return Ok(route),
+            Err(error) => reasons.push(format!("{}: {error}", route.admin.address)),
+        }
+    }
+    Err(RunningError::NoLeader(reasons))
+}
