@@ -53,7 +53,15 @@ pub type OnMembers = dyn Fn(&BTreeMap<ServerId, ServerLine>) + Send + Sync;
 impl Outputs {
     /// Passes new members to all parts that need them, also if they are only proposed.
     pub(crate) fn members_changed(&self, members: &Membership) {
-        *self.context.members.lock() = members.clone();
+        let before = std::mem::replace(&mut *self.context.members.lock(), members.clone());
+        let is_listed = |members: &Membership| members.committed.member(self.context.cfg.id).is_some();
+        if is_listed(&before) && !is_listed(members) {
+            warn!(
+                "this server is not a member of its ensemble any more. It has no vote, but goes on serving clients. \
+                 Stop it, or add it with `zebu member add`"
+            );
+        }
+
         let servers = self.update_transports(members);
         (self.on_members)(&servers);
     }
