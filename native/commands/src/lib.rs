@@ -79,6 +79,8 @@ enum Command {
     Replay(cmd::replay::Args),
     /// Show the role and state of each server of an ensemble.
     Status(Box<cmd::status::Args>),
+    /// List, add, promote and remove the members of an ensemble.
+    Member(Box<cmd::member::Args>),
     /// Check that the server with this configuration runs on this host and serves clients.
     Probe(cmd::probe::Args),
     /// Open a shell for a ZooKeeper server, or run a single command.
@@ -166,6 +168,7 @@ fn run(build: Build) -> ExitCode {
         Command::Scenario(args) => cmd::scenario::run(args, build),
         Command::Replay(args) => cmd::replay::run(&args),
         Command::Status(args) => cmd::status::run(*args),
+        Command::Member(args) => cmd::member::run(&args),
         Command::Probe(args) => cmd::probe::run(&args),
         Command::Cli(args) => cmd::cli::run(*args),
         #[cfg(feature = "tools")]

@@ -17,6 +17,7 @@ pub mod init;
 pub mod lab;
 #[cfg(feature = "tools")]
 pub mod manual;
+pub mod member;
 pub mod migrate;
 pub mod probe;
 #[cfg(feature = "tools")]

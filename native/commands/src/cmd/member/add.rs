@@ -1,0 +1,326 @@
+//! `zebu member add`: lists a new server as an observer, and writes its join file.
+
+use super::changer::{Changer, error_for, require_real_hosts};
+use super::error::MemberError;
+use super::join_output::{JoinOutput, STDOUT};
+use super::name::{Address, InvalidAddress, Name};
+use super::new_line::{self, Wish};
+use super::report::{Report, titled};
+use super::survey::{Survey, hides_addresses};
+use super::{hosts, standalone};
+use crate::client::route::Who;
+use crate::setup::join_file::JoinFile;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::str::FromStr;
+use zebu_config_file::members::lines_of;
+use zebu_config_file::server_line;
+use zebu_live::members::{Change, Situation};
+use zebu_protocol::config::Ensemble;
+use zebu_protocol::id::ServerId;
+use zebu_server::config_file::{MAX_ID, ServerLine, ZooCfg};
+
+#[derive(Debug, clap::Args)]
+#[group(skip)]
+pub struct Args {
+    /// The host of the server. Without ports, it gets those of the other members.
+    #[arg(value_name = "HOST[:QUORUMPORT:ELECTIONPORT]")]
+    host: Newcomer,
+    /// The id of the server. [default: the next free one]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(i64).range(0..=MAX_ID))]
+    id: Option<i64>,
+    /// Its port for clients, if that differs from the others'. It can also follow the host, as in 'zk4;2182'.
+    #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
+    client_port: Option<u16>,
+    /// Give the member with this --id another host or other ports.
+    #[arg(long = "move")]
+    may_move: bool,
+    /// Where to write the join file, which has the ensemble's secrets; `-` is standard output. [default: HOST.join]
+    #[arg(short, long, value_name = "FILE")]
+    output: Option<PathBuf>,
+}
+
+/// A name, perhaps with `;PORT`.
+#[derive(Clone, Debug)]
+struct Newcomer {
+    name: Name,
+    client_port: Option<u16>,
+}
+
+impl FromStr for Newcomer {
+    type Err = InvalidAddress;
+
+    fn from_str(word: &str) -> Result<Newcomer, InvalidAddress> {
+        let Some((name, port)) = word.split_once(';') else {
+            return Ok(Newcomer { name: word.parse()?, client_port: None });
+        };
+        Ok(Newcomer { name: name.parse()?, client_port: Some(server_line::port(port).ok_or(InvalidAddress)?) })
+    }
+}
+
+/// The line that a server will have.
+struct Plan {
+    id: ServerId,
+    line: ServerLine,
+    kind: PlanKind,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum PlanKind {
+    /// It has this line already.
+    Listed,
+    New,
+    Moved,
+}
+
+/// What the command has done, or would do in a dry run.
+struct Outcome {
+    plan: Plan,
+    before: Ensemble,
+    after: Ensemble,
+    join_file: JoinFile,
+    output: JoinOutput,
+}
+
+impl Args {
+    pub fn prints_join_file(&self) -> bool {
+        self.output.as_deref() == Some(Path::new(STDOUT))
+    }
+
+    fn output_for(&self, plan: &Plan) -> Result<JoinOutput, MemberError> {
+        // Windows allows no colon in the name of a file.
+        let default = || PathBuf::from(format!("{}.join", plan.line.host.replace(':', "-")));
+        JoinOutput::check(self.output.clone().unwrap_or_else(default))
+    }
+
+    fn wish<'a>(&self, host: &'a str, cfg: &ZooCfg) -> Wish<'a> {
+        let ports = match &self.host.name {
+            Name::Id(_) => None,
+            Name::Address(address) => address.ports,
+        };
+        let client_port = self.client_port.or(self.host.client_port);
+        Wish { host, ports, client_port, has_only_tls: cfg.client_port.is_none() }
+    }
+
+    fn address(&self) -> Result<&Address, MemberError> {
+        match &self.host.name {
+            Name::Address(address) => Ok(address),
+            name @ Name::Id(_) => Err(MemberError::NoMember(name.to_string())),
+        }
+    }
+
+    /// The plan for a server that is among `members`; `None` if it isn't.
+    async fn plan_for_member(&self, members: &Ensemble, cfg: &ZooCfg) -> Result<Option<Plan>, MemberError> {
+        let id = match (&self.host.name, self.id) {
+            (Name::Id(_), Some(_)) => return Err(MemberError::IdWithoutHost),
+            (Name::Address(_), Some(id)) => Some(ServerId(id)),
+            (name, None) => name.find(members).await?,
+        };
+        let Some(id) = id else { return Ok(None) };
+        let Some(listed) = lines_of(members).remove(&id) else { return Ok(None) };
+
+        let host = match &self.host.name {
+            Name::Id(_) => &listed.host,
+            Name::Address(address) => &address.host,
+        };
+        let line = self.wish(host, cfg).applied_to(listed.clone());
+        if line == listed {
+            return Ok(Some(Plan { id, line, kind: PlanKind::Listed }));
+        }
+        if !self.may_move {
+            let line = members.member(id).map(ToString::to_string).unwrap_or_default();
+            return Err(MemberError::NeedsMove { member: titled(members, id), line });
+        }
+        Ok(Some(Plan { id, line, kind: PlanKind::Moved }))
+    }
+
+    /// The checked plan. No new server gets one of the `busy` ids unless the operator says so.
+    async fn plan(&self, members: &Ensemble, cfg: &ZooCfg, busy: &[ServerId]) -> Result<Plan, MemberError> {
+        let plan = match self.plan_for_member(members, cfg).await? {
+            Some(plan) if plan.kind == PlanKind::Listed => return Ok(plan),
+            Some(plan) => plan,
+            None if self.may_move => return Err(MemberError::NothingToMove),
+            None => {
+                let line = self.wish(&self.address()?.host, cfg).like_members(members);
+                let id = self.id.map(ServerId).or_else(|| free_id(members, busy)).ok_or(MemberError::NoFreeId)?;
+                Plan { id, line, kind: PlanKind::New }
+            }
+        };
+
+        let mut others = lines_of(members);
+        others.remove(&plan.id);
+        hosts::check_new(&plan.line.host, &others, cfg).await?;
+        new_line::check_ports(plan.id, &plan.line, members).await?;
+        Ok(plan)
+    }
+}
+
+impl Plan {
+    fn change(&self) -> Change {
+        let id = self.id;
+        let address = self.line.to_string();
+        let client = self.line.clients_text();
+        match self.kind {
+            PlanKind::Listed | PlanKind::New => Change::Add { id, address, client },
+            PlanKind::Moved => Change::Move { id, address, client },
+        }
+    }
+}
+
+/// The first id after the highest. A gap is filled last, since its former owner may still be around.
+fn free_id(members: &Ensemble, busy: &[ServerId]) -> Option<ServerId> {
+    let highest = members.members().map(|(id, _)| id.0).max().unwrap_or_default();
+    let candidates = (highest.saturating_add(1)..=MAX_ID).chain(1..=MAX_ID);
+    candidates.map(ServerId).find(|id| members.member(*id).is_none() && !busy.contains(id))
+}
+
+pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, MemberError> {
+    let cfg = changer.route.config()?.ok_or(MemberError::NeedsConfig)?;
+    let survey = Survey::take(changer.route).await;
+    let is_growing = standalone::is_growing(&cfg, &survey);
+
+    let outcome = if is_growing {
+        edit_files(args, &cfg, &changer).await?
+    } else if let Some(outcome) = only_write_file(args, &cfg, &changer, &survey).await? {
+        outcome
+    } else {
+        reconfigure(args, &cfg, &mut changer).await?
+    };
+
+    let mut report = Report::of_change(&outcome.before, &outcome.after, changer.flags.dry_run);
+    report.set("id", outcome.plan.id.0.into());
+    report.set("needsRestart", is_growing.into());
+    report.say(headline(&outcome, changer.flags.dry_run));
+    if changer.flags.dry_run {
+        return Ok(report);
+    }
+
+    outcome.output.write(&outcome.join_file)?;
+    report.set("joinFile", outcome.output.path().map(|path| path.display().to_string()).into());
+    if let Some(path) = outcome.output.path() {
+        report.say(format!("wrote {}; it has the ensemble's secrets, so delete it after use", path.display()));
+    }
+    if is_growing {
+        advise_restart(&mut report, &cfg, &changer.route.who);
+    }
+    advise_next_steps(&mut report, &outcome, &survey);
+    Ok(report)
+}
+
+/// For a server that is listed as it is wanted. That needs no quorum, since a lost machine may be what the quorum lacks.
+async fn only_write_file(
+    args: &Args,
+    cfg: &ZooCfg,
+    changer: &Changer<'_>,
+    survey: &Survey,
+) -> Result<Option<Outcome>, MemberError> {
+    let known = survey.members().unwrap_or(&cfg.ensemble);
+    if hides_addresses(known) {
+        return Ok(None);
+    }
+    let members = changer.with_real_hosts(known.clone(), survey).await;
+    let Some(plan @ Plan { kind: PlanKind::Listed, .. }) = args.plan_for_member(&members, cfg).await? else {
+        return Ok(None);
+    };
+
+    require_real_hosts(&members)?;
+    let output = args.output_for(&plan)?;
+    let join_file = JoinFile::for_member(cfg, &members, plan.id)?;
+    Ok(Some(Outcome { plan, before: members.clone(), after: members, join_file, output }))
+}
+
+async fn reconfigure(args: &Args, cfg: &ZooCfg, changer: &mut Changer<'_>) -> Result<Outcome, MemberError> {
+    let look = changer.look().await?;
+    let before = look.situation.members.clone();
+    // A removed server that still runs would take turns with a new one of the same id.
+    let connected = look.survey.learners(changer.route).await;
+    let plan = args.plan(&before, cfg, &connected).await?;
+    if plan.kind == PlanKind::Moved {
+        refuse_second_machine(&plan, &before, &look.survey).await?;
+    }
+
+    let change = plan.change();
+    let result = look.result_of(&change)?;
+    require_real_hosts(&result)?;
+    let output = args.output_for(&plan)?;
+    let join_file = JoinFile::for_member(cfg, &result, plan.id)?;
+
+    let after = changer.make(&change, look).await?;
+    Ok(Outcome { plan, before, after, join_file, output })
+}
+
+async fn refuse_second_machine(plan: &Plan, members: &Ensemble, survey: &Survey) -> Result<(), MemberError> {
+    let Some(old) = lines_of(members).remove(&plan.id) else { return Ok(()) };
+    if survey.runs(plan.id) && !hosts::are_same(&old.host, &plan.line.host).await {
+        return Err(MemberError::StillRuns(titled(members, plan.id)));
+    }
+    Ok(())
+}
+
+async fn edit_files(args: &Args, cfg: &ZooCfg, changer: &Changer<'_>) -> Result<Outcome, MemberError> {
+    let before = if cfg.standalone {
+        standalone::first_member(cfg, changer.flags.own_host.as_ref(), &args.address()?.host).await?
+    } else {
+        cfg.ensemble.clone()
+    };
+    let plan = args.plan(&before, cfg, &[]).await?;
+    if cfg.standalone && plan.kind != PlanKind::New {
+        return Err(MemberError::SharedPort("this server".into()));
+    }
+
+    let situation = Situation { members: before.clone(), conditions: BTreeMap::new() };
+    let after = situation.result_of(&plan.change()).map_err(|refusal| error_for(refusal, &before))?;
+    require_real_hosts(&after)?;
+    let output = args.output_for(&plan)?;
+    let join_file = JoinFile::for_member(cfg, &after, plan.id)?;
+
+    if !changer.flags.dry_run && plan.kind != PlanKind::Listed {
+        standalone::write_members(cfg, &after)?;
+    }
+    Ok(Outcome { plan, before, after, join_file, output })
+}
+
+fn headline(outcome: &Outcome, is_dry_run: bool) -> String {
+    let Plan { id, line, kind } = &outcome.plan;
+    match (kind, is_dry_run) {
+        (PlanKind::Listed, _) => format!("server {id} at {line} is already a member"),
+        (PlanKind::New, false) => format!("added server {id} at {line} as an observer"),
+        (PlanKind::New, true) => format!("would add server {id} at {line} as an observer"),
+        (PlanKind::Moved, false) => format!("moved server {id} to {line}"),
+        (PlanKind::Moved, true) => format!("would move server {id} to {line}"),
+    }
+}
+
+fn advise_restart(report: &mut Report, cfg: &ZooCfg, who: &Who) {
+    if *who == Who::Anonymous && !cfg.access.skip_acl {
+        report.note(
+            "`zebu member promote` needs the login of a superuser. If this server has none, set one up before its \
+             restart; see docs/configuration.md#access-control."
+                .into(),
+        );
+    }
+    report.note(format!(
+        "The standalone server of {} must be restarted once to become a member:  systemctl restart zebu",
+        cfg.file.display()
+    ));
+}
+
+fn advise_next_steps(report: &mut Report, outcome: &Outcome, survey: &Survey) {
+    let Outcome { plan, after, output, .. } = outcome;
+    let host = &plan.line.host;
+    if plan.kind != PlanKind::New && survey.runs(plan.id) {
+        report.note("That server is running. Stop it for good before another machine takes its place.".into());
+    }
+
+    let mut steps = Vec::new();
+    if let Some(file) = output.name_of_copy() {
+        steps.push(format!("zebu init /etc/zebu --join {file}"));
+    }
+    steps.push("systemctl enable --now zebu".into());
+    if !after.is_voter(plan.id) {
+        steps.push(format!("zebu member promote {}", plan.id));
+    }
+
+    let place = if output.path().is_some() { "copy the file there, and run" } else { "run there after `zebu init`" };
+    report.note(format!("To set up {host}, {place}:\n  {}", steps.join("\n  ")));
+}

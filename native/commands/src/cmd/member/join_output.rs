@@ -1,0 +1,71 @@
+//! Where the join file of a new server goes.
+
+use super::error::MemberError;
+use crate::setup::files::write_secret;
+use crate::setup::join_file::JoinFile;
+use std::io::{self, IsTerminal as _, Write as _};
+use std::path::{Path, PathBuf};
+use zebu_server::config_file::read_text;
+use zebu_server::platform::user::shell_word;
+use zebu_server::support::files::folder_of;
+
+/// The value of `--output` for standard output.
+pub const STDOUT: &str = "-";
+
+pub enum JoinOutput {
+    Stdout,
+    File(PathBuf),
+}
+
+impl JoinOutput {
+    /// Checks the place before anything is changed.
+    pub fn check(path: PathBuf) -> Result<JoinOutput, MemberError> {
+        if path == Path::new(STDOUT) {
+            return if io::stdout().is_terminal() { Err(MemberError::Terminal) } else { Ok(JoinOutput::Stdout) };
+        }
+        if !is_replaceable(&path) {
+            return Err(MemberError::OtherFile(path));
+        }
+
+        match tempfile::tempfile_in(folder_of(&path)) {
+            Ok(_) => Ok(JoinOutput::File(path)),
+            Err(error) => Err(MemberError::Output { place: path.display().to_string(), error }),
+        }
+    }
+
+    pub fn write(&self, file: &JoinFile) -> Result<(), MemberError> {
+        match self {
+            JoinOutput::File(path) => Ok(write_secret(path, &file.text())?),
+            JoinOutput::Stdout => {
+                let mut out = io::stdout().lock();
+                let written = out.write_all(file.text().as_bytes()).and_then(|()| out.flush());
+                written.map_err(|error| MemberError::Output { place: "standard output".into(), error })
+            }
+        }
+    }
+
+    pub fn path(&self) -> Option<&Path> {
+        match self {
+            JoinOutput::Stdout => None,
+            JoinOutput::File(path) => Some(path),
+        }
+    }
+
+    /// The name of a copy in the working directory of the new host, for a command line.
+    pub fn name_of_copy(&self) -> Option<String> {
+        Some(shell_word(&self.path()?.file_name()?.to_string_lossy()))
+    }
+}
+
+/// Whether nothing is lost if this file is replaced.
+fn is_replaceable(path: &Path) -> bool {
+    match path.metadata() {
+        // Writing reports why it can't be looked at.
+        Err(_) => true,
+        Ok(found) => found.is_file() && (found.len() == 0 || is_join_file(path)),
+    }
+}
+
+fn is_join_file(path: &Path) -> bool {
+    read_text(path).is_ok_and(|text| JoinFile::parse(&text).is_ok())
+}

@@ -1,0 +1,77 @@
+//! `zebu member remove`: takes servers out of the ensemble.
+
+use super::changer::Changer;
+use super::error::MemberError;
+use super::name::Name;
+use super::report::{Report, titled};
+use crate::client::route::Route;
+use zebu_live::members::{Change, Condition};
+use zebu_protocol::config::{Ensemble, Reconfig};
+
+#[derive(Debug, clap::Args)]
+#[group(skip)]
+pub struct Args {
+    /// The id or the host of each member.
+    #[arg(value_name = "MEMBER", required = true, value_delimiter = ',')]
+    members: Vec<Name>,
+}
+
+pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, MemberError> {
+    let look = changer.look().await?;
+    let before = look.situation.clone();
+    let mut ids = Vec::new();
+    let mut absent = Vec::new();
+    for name in &args.members {
+        match name.find(&before.members).await? {
+            Some(id) if ids.contains(&id) => {}
+            Some(id) => ids.push(id),
+            None => absent.push(name),
+        }
+    }
+
+    let change = Change::Remove { ids: ids.clone() };
+    if !ids.is_empty() {
+        check_settings(changer.route, &look.result_of(&change)?)?;
+    }
+    let after = changer.make(&change, look).await?;
+
+    let mut report = Report::of_change(&before.members, &after, changer.flags.dry_run);
+    for name in absent {
+        report.say(format!("{name} is not a member, so there is nothing to remove"));
+    }
+    for id in ids {
+        let server = titled(&before.members, id);
+        if changer.flags.dry_run {
+            report.say(format!("would remove {server}"));
+        } else {
+            report.say(format!("removed {server}"));
+            report.note(advice(&server, before.condition(id)));
+        }
+    }
+    report.count_voters(&after);
+    Ok(report)
+}
+
+/// Refuses a result that the settings of the route's server rule out. The leader would notice too late, or not at all.
+fn check_settings(route: &Route, result: &Ensemble) -> Result<(), MemberError> {
+    // A member's files may be closed to this user, and those of a removed server are not valid any more.
+    let Ok(Some(cfg)) = route.config() else { return Ok(()) };
+
+    if matches!(cfg.reconfig, Reconfig::Enabled { least } if result.voters().count() < least) {
+        return Err(MemberError::StandaloneEnabled);
+    }
+    if !cfg.leader_serves && result.members().count() == 1 {
+        return Err(MemberError::LeaderServesNobody);
+    }
+    Ok(())
+}
+
+fn advice(server: &str, condition: Condition) -> String {
+    let state = match condition {
+        Condition::InSync | Condition::Behind => "still runs, and serves its clients until you stop it",
+        Condition::Down | Condition::Unknown => "may serve clients when it runs",
+    };
+    format!(
+        "The removed {server} {state}. Take it out of their addresses, and run there:  systemctl disable --now zebu"
+    )
+}

@@ -1,0 +1,318 @@
+"""`zebu member` with real servers that `zebu init` has set up, while a client writes."""
+
+import json
+import os
+import pty
+import stat
+import subprocess
+import unittest
+
+from ensemble import PATIENCE, Ensemble, EnsembleTest, Server, free_ports, wait_for
+from load import Load
+from test_reconfig import SETTINGS
+
+
+def zebu(*words, **options):
+    command = [os.environ["ZEBU"], *map(str, words)]
+    return subprocess.run(command, capture_output=True, text=True, timeout=3 * PATIENCE, **options)
+
+
+def line(server):
+    return f"{server.host}:{server.quorum_port}:{server.election_port}"
+
+
+def spare_line(host=Server.host):
+    quorum_port, election_port = free_ports(2)
+    return f"{host}:{quorum_port}:{election_port}"
+
+
+def dynamic_files(server):
+    """All lists of members that a server has committed."""
+    return "".join(file.read_text() for file in server.folder.glob("zoo.cfg.dynamic.*[0-9a-f]"))
+
+
+class MemberTest(EnsembleTest):
+    def setUp(self):
+        self.ensemble = Ensemble(self._testMethodName, size=0)
+        self.addCleanup(self.ensemble.close)
+
+    def succeeds(self, result):
+        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+        return result.stdout
+
+    def fails(self, result, text):
+        self.assertEqual(result.returncode, 1, result.stdout + result.stderr)
+        self.assertIn(text, result.stderr)
+
+    def new_server(self, server_id):
+        server = Server(server_id, self.ensemble.folder / f"server{server_id}")
+        self.ensemble.servers[server_id] = server
+        return server
+
+    def init(self, server, *words, **options):
+        ports = ["--client-port", server.client_port, "--admin-port", server.admin_port]
+        self.succeeds(zebu("init", server.folder, *ports, *words, **options))
+        text = server.config.read_text()
+        server.config.write_text(text.replace("tickTime=2000", "tickTime=500\npreAllocSize=1024"))
+
+    def found(self, size):
+        """Servers that were set up one by one, so that each accepts only its own login."""
+        servers = [self.new_server(server_id) for server_id in range(1, size + 1)]
+        for server in servers:
+            self.init(server, "--servers", ",".join(map(line, servers)), "--id", server.id)
+        self.ensemble.start()
+        return servers
+
+    def by_hand(self, **settings):
+        self.ensemble = Ensemble(self._testMethodName, **{**SETTINGS, **settings})
+        self.addCleanup(self.ensemble.close)
+        self.login = self.ensemble.folder / "login"
+        self.login.write_text("digest:super:test\n")
+        return self.ensemble
+
+    def member(self, server, *words):
+        return zebu("member", *words, "-s", server.folder, cwd=self.ensemble.folder)
+
+    def listed(self, server):
+        return {member["id"]: member for member in json.loads(self.member(server, "list", "--json").stdout)["members"]}
+
+    def kinds(self, server):
+        return {server_id: member["kind"] for server_id, member in self.listed(server).items()}
+
+    def add(self, through, server_id, *words):
+        """Adds a server and sets it up, but doesn't start it."""
+        server = self.new_server(server_id)
+        result = self.member(through, "add", line(server), "--output", "-", *words)
+        self.init(server, "--join", "-", input=self.succeeds(result))
+        self.assertIn(f"added server {server_id} ", result.stderr)
+        return server
+
+    def begin_load(self):
+        """The writes go on through the whole test, but leave the processors to the servers."""
+        self.load = Load(self.ensemble, limit=200)
+        self.addCleanup(self.end_load)
+
+    def end_load(self):
+        load, self.load = self.load, None
+        if load is not None:
+            load.stop()
+        return load
+
+    def under_load(self, server, *words):
+        self.load.limit = self.load.count() + 2000
+        output = self.succeeds(self.member(server, *words))
+        self.load.write_more(50)
+        return output
+
+    def check_load(self):
+        self.load.write_more(50)
+        self.end_load().check(self, self.ensemble)
+
+    def retire(self, server):
+        server.stop()
+        del self.ensemble.servers[server.id]
+
+
+class Changes(MemberTest):
+    def test_a_standalone_server_grows_to_three_and_shrinks_to_another_one(self):
+        first = self.new_server(1)
+        self.init(first)
+        self.ensemble.start()
+        self.ensemble.client().create("/old", b"data")
+        first.config.chmod(0o640)
+
+        before = first.config.read_text()
+        self.assertIn("would add", self.succeeds(self.member(first, "add", spare_line(), "--dry-run")))
+        self.assertEqual(first.config.read_text(), before)
+        second = self.add(first, 2, "--own-host", line(first))
+        third = self.add(first, 3)
+        self.assertEqual(stat.S_IMODE(first.config.stat().st_mode), 0o640)
+        self.fails(self.member(first, "promote", "2"), "still runs standalone")
+
+        second.start()
+        first.stop()
+        self.ensemble.start()
+        self.begin_load()
+        self.under_load(second, "promote", "2", "3")
+        self.assertEqual(sorted(server.mode() for server in (first, second, third)), ["follower", "follower", "leader"])
+        self.assertEqual({member["weight"] for member in self.listed(third).values()}, {None})
+
+        self.assertIn("tolerates no failure", self.under_load(first, "remove", "1", "2"))
+        self.retire(first)
+        self.retire(second)
+        third.kill()
+        self.ensemble.start()
+        self.assertEqual(self.ensemble.client().get("/old")[0], b"data")
+        self.check_load()
+
+    def test_three_grow_to_five_with_restarts_and_a_member_that_is_down(self):
+        first, second, third = self.found(3)
+        self.begin_load()
+        third.kill()
+        fourth = self.add(first, 4)
+        fifth = self.add(second, 5)
+
+        result = self.member(first, "promote", "4", "--timeout", "3500")
+        self.fails(result, "gave up waiting for server 4")
+        self.assertIn("zebu member: waiting for", result.stderr)
+        self.assertEqual(self.kinds(first)[4], "observer")
+
+        fourth.start()
+        wait_for("server 4 observes", lambda: fourth.mode() == "observer")
+        fourth.kill()
+        fourth.start()
+        self.assertIn("odd number", self.under_load(fourth, "promote", "4"))
+        fifth.start()
+        self.under_load(fifth, "promote", "5")
+        self.assertIn("already a voter", self.under_load(fifth, "promote", "5"))
+
+        self.ensemble.start()
+        wait_for("server 3 has the new list", lambda: f"{line(fifth)}:participant" in dynamic_files(third))
+        self.assertEqual(self.kinds(third), dict.fromkeys(range(1, 6), "voter"))
+        self.check_load()
+
+    def test_a_promotion_that_is_killed_halfway_is_finished_by_repeating_it(self):
+        (first,) = self.found(1)
+        second = self.add(first, 2)
+        self.ensemble.start()
+        self.begin_load()
+
+        command = [os.environ["ZEBU"], "member", "promote", "2", "-s", str(first.folder)]
+        with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as promotion:
+            wait_for("server 2 has the weight 0", lambda: "weight.2=0" in dynamic_files(first))
+            promotion.kill()
+        second.kill()
+        second.start()
+
+        self.under_load(second, "promote", "2")
+        self.assertEqual([(it["kind"], it["weight"]) for it in self.listed(first).values()], [("voter", None)] * 2)
+        self.check_load()
+
+    def test_the_leader_and_a_dead_member_can_be_removed_but_not_the_quorum(self):
+        self.found(5)
+        self.begin_load()
+        leader = self.ensemble.leader()
+        dead, third, *others = self.ensemble.followers()
+
+        self.assertIn("still runs", self.under_load(leader, "remove", leader.id))
+        leader.wait_for_log("not a member of its ensemble any more")
+        self.assertIn("nothing to remove", self.under_load(leader, "remove", leader.id))
+        self.retire(leader)
+
+        dead.kill()
+        del self.ensemble.servers[dead.id]
+        self.fails(self.member(third, "remove", *(server.id for server in others)), "no working quorum")
+        self.under_load(third, "remove", dead.id)
+
+        # The leader counts a silent server for a while.
+        frozen = self.ensemble.followers()[0]
+        stays, leaves = (server for server in self.ensemble.servers.values() if server is not frozen)
+        frozen.pause()
+        self.fails(self.member(stays, "remove", leaves.id), f"no working quorum, because of server {frozen.id}")
+        frozen.kill()
+        self.ensemble.start()
+        self.check_load()
+
+    def test_a_machine_is_replaced_without_a_quorum_and_a_member_is_moved(self):
+        first, second, third = self.found(3)
+        moved = spare_line()
+        self.fails(self.member(first, "add", moved, "--id", "3"), "add --move")
+        self.succeeds(self.member(first, "add", moved, "--id", "3", "--move"))
+        self.assertEqual(self.listed(first)[3]["address"], moved)
+        wait_for("all serve", lambda: all(member["serving"] for member in self.listed(first).values()))
+
+        second.kill()
+        third.kill()
+        wait_for("server 1 has no quorum", lambda: not first.mode())
+        self.assertIn("No leader answers", self.succeeds(self.member(first, "list")))
+        self.assertIn("already a member", self.succeeds(self.member(first, "add", "3")))
+        file = self.ensemble.folder / "127.0.0.1.join"
+        self.assertEqual(stat.S_IMODE(file.stat().st_mode), 0o600)
+
+        third.folder = self.ensemble.folder / "replacement"
+        self.init(third, "--join", file)
+        self.ensemble.start()
+
+
+class HandMade(MemberTest):
+    def test_client_ports_groups_and_weights_are_kept(self):
+        ensemble = self.by_hand()
+        for server in ensemble.servers.values():
+            text = server.config.read_text()
+            for peer in ensemble.servers.values():
+                text = text.replace(f"{line(peer)}:participant", f"{line(peer)};{peer.address}")
+            server.config.write_text(text + "group.1=1:2\ngroup.2=3\nweight.1=2\n")
+        ensemble.start()
+        first = ensemble[1]
+        login = ["--auth-file", self.login]
+
+        fourth = self.new_server(4)
+        self.fails(self.member(first, "add", line(fourth), *login), "already uses one of these ports")
+        join = self.succeeds(self.member(first, "add", f"{line(fourth)};{fourth.client_port}", "-o", "-", *login))
+        self.init(fourth, "--join", "-", input=join)
+        fourth.start()
+        self.fails(self.member(first, "promote", "4", *login), "choose one with --group")
+        self.succeeds(zebu("member", "promote", "4", "--group", "2", "-s", first.address, *login))
+
+        text = ensemble.client(first).get("/zookeeper/config")[0].decode()
+        lines = [f"server.{it.id}={line(it)}:participant;{it.address}" for it in ensemble.servers.values()]
+        self.assertEqual(text.splitlines()[:7], [*lines, "group.1=1:2", "group.2=3:4", "weight.1=2"])
+
+    def test_no_wildcard_is_passed_on_and_the_leader_need_not_serve(self):
+        ensemble = self.by_hand(leaderServes="no")
+        for server in ensemble.servers.values():
+            text = server.config.read_text()
+            server.config.write_text(text.replace(f"server.{server.id}=127.0.0.1", f"server.{server.id}=0.0.0.0"))
+            server.start()
+        wait_for("a leader", lambda: any(server.mode() == "follower" for server in ensemble.servers.values()))
+
+        for server in ensemble.servers.values():
+            words = ["add", spare_line(), "-o", "-", "--own-host", "127.0.0.1"]
+            self.assertNotIn("=0.0.0.0", self.succeeds(self.member(server, *words, "--auth-file", self.login)))
+        self.assertEqual(len(self.listed(ensemble[1])), 6)
+
+    def test_disabled_reconfiguration_has_a_remedy_and_still_gives_a_join_file(self):
+        first = self.by_hand(reconfigEnabled=None).start()[1]
+        self.fails(self.member(first, "remove", "3", "--auth-file", self.login), "#change-members-by-restart")
+        self.assertIn("already a member", self.succeeds(self.member(first, "add", "3")))
+
+    def test_bad_input_changes_nothing(self):
+        self.by_hand().start()
+        first = self.ensemble[1]
+        login = ["--auth-file", self.login]
+        wrong_login = self.ensemble.folder / "wrong"
+        wrong_login.write_text("digest:super:wrong\n")
+        before = self.ensemble.client(first).get("/zookeeper/config")
+
+        for words, message in [
+            (["remove", "3"], "needs a superuser's login"),
+            (["remove", "3", "--dry-run", "--auth-file", wrong_login], "may not change the members"),
+            (["remove", "127.0.0.1", *login], "has the servers 1, 2, 3"),
+            (["remove", "localhost", *login], "has the address of server 1"),
+            (["remove", "1", "2", "3", *login], "no voter would remain"),
+            (["remove", "2", "3", *login], "standaloneEnabled=false"),
+            (["promote", "4", *login], "server 4 is not a member"),
+            (["add", spare_line("0.0.0.0"), *login], "stands for all addresses"),
+            (["add", "192.0.2.1", "--dry-run", *login], "loopback address"),
+            (["add", spare_line(), "--move", *login], "--move needs a member"),
+            (["add", spare_line(), "--output", first.config, *login], "is no join file"),
+            (["add", spare_line(), "--output", "missing/file", *login], "can't write the join file"),
+        ]:
+            with self.subTest(words):
+                self.fails(self.member(first, *words), message)
+        self.fails(zebu("member", "add", spare_line(), "-s", first.address), "run this on a member's host")
+        self.fails(zebu("member", "remove", "3", "-s", f"127.0.0.1:{free_ports(1)[0]}"), "no server answers")
+        self.assertIn("would remove server 3", self.succeeds(self.member(first, "remove", "3", "--dry-run", *login)))
+
+        reader, terminal = pty.openpty()
+        self.addCleanup(os.close, reader)
+        self.addCleanup(os.close, terminal)
+        command = [os.environ["ZEBU"], "member", "add", "3", "-o", "-", "-s", first.folder]
+        result = subprocess.run(command, stdout=terminal, stderr=subprocess.PIPE, text=True, timeout=PATIENCE)
+        self.assertEqual((result.returncode, "not printed on a terminal" in result.stderr), (1, True))
+
+        self.assertEqual(self.ensemble.client(first).get("/zookeeper/config"), before)
+
+
+if __name__ == "__main__":
+    unittest.main()
