@@ -104,7 +104,8 @@ fn why_missing(data_dir: &Path, ids: &str) -> String {
     let found = if data_dir.exists() { "the file does not exist" } else { "its directory does not exist" };
     format!(
         "{found}. If the disk of dataDir is not mounted, mount it. If the data was moved, or the path is mistyped, correct \
-         dataDir. Only if this server is new, or its data is gone for good, write its id (one of {ids}) into this file"
+         dataDir. Only if this server is new, or its data is gone for good, set it up with `zebu member add` and `zebu \
+         init --join`, or write its id (one of {ids}) into this file"
     )
 }
 
