@@ -62,9 +62,12 @@ impl Place {
         if folders.in_use() {
             return Err(InitError::Running(data_dir));
         }
-        let place = Place { has_data: has_data(&folders)?, dir, data_dir, log_dir, before };
-        if place.has_data && !place.may_keep_data(args) {
-            return Err(InitError::HasData { data: place.data_dir, dir: place.dir });
+        let used = dir_with_data(&folders)?;
+        let place = Place { has_data: used.is_some(), dir, data_dir, log_dir, before };
+        if let Some(data) = used
+            && !place.may_keep_data(args)
+        {
+            return Err(InitError::HasData { data, dir: place.dir });
         }
         Ok(place)
     }
@@ -101,13 +104,14 @@ fn read(file: &Path) -> Result<Option<ConfigText>, FileError> {
     }
 }
 
-fn has_data(folders: &Folders) -> Result<bool, FileError> {
-    for folder in folders.each() {
+/// The `dataDir` or the `dataLogDir`, if it has a snapshot or a log. One of their disks may have been lost.
+fn dir_with_data(folders: &Folders) -> Result<Option<PathBuf>, FileError> {
+    for folder in [&folders.snapshots, &folders.logs] {
         if !files::if_present(folder, files::data_files)?.is_empty() {
-            return Ok(true);
+            return Ok(Some(files::folder_of(folder).into()));
         }
     }
-    Ok(false)
+    Ok(None)
 }
 
 pub fn absolute(path: &Path) -> Result<PathBuf, InitError> {
