@@ -155,6 +155,15 @@ class StoppedServer(EnsembleTest):
         self.begin(has_log_dir=True)
         self.check(["data", "reset", self.config, "--discard"], expect_done)
 
+    def test_a_new_beginning_is_finished_after_any_kill(self):
+        def expect_done():
+            self.assertTrue((self.home / "initialize").exists())
+            self.assertIn(self.digest, self.kept_digests())
+
+        self.begin(has_log_dir=False)
+        self.config.write_text(self.config.read_text() + "db.autocreate=false\n")
+        self.check(["data", "reset", self.config, "--new"], expect_done)
+
     def test_restore_is_finished_after_any_kill(self):
         def expect_done():
             self.assertEqual(self.digest_in(self.config), self.backup_digest)
@@ -222,6 +231,16 @@ class StoppedServer(EnsembleTest):
         self.server.start()
         self.ensemble.expect_members({1: "participant"})
         self.ensemble.expect_no_loss()
+
+    def test_a_server_notices_the_moved_log_without_the_new_setting(self):
+        self.begin(has_log_dir=False)
+        before = self.config.read_text()
+        zebu("data", "move-log", self.config, self.home / "fast").check_returncode()
+        self.config.write_text(before)
+
+        code, said = zebu_result("serve", self.config)
+        self.assertEqual(code, 3)
+        self.assertIn("previously used a separate dataLogDir", said)
 
     def test_the_server_can_reach_a_new_directory_by_the_name_in_its_settings(self):
         self.begin(has_log_dir=False)
@@ -354,6 +373,21 @@ class Member(EnsembleTest):
             server.start()
             self.ensemble.expect_members(THREE)
         self.ensemble.expect_no_loss()
+
+    def test_the_log_of_a_member_that_has_none_yet_is_moved(self):
+        machines, server = self.ensemble, self.ensemble[3]
+        machines.writer.pause()
+        server.kill()
+        shutil.rmtree(server.data())
+        machines.start()
+        server.stop()
+        self.assertEqual(list(server.data().glob("log.*")), [])
+
+        zebu("data", "move-log", server.config, server.folder / "fast").check_returncode()
+        server.start()
+        machines.expect_members(THREE)
+        machines.expect_no_loss()
+        self.assertEqual(server.logged("all data will be copied"), [])
 
     def test_a_log_that_comes_back_after_its_loss_was_accepted_counts_as_damage(self):
         machines = self.ensemble

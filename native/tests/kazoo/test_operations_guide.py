@@ -1,336 +1,398 @@
-"""Runs the commands of `docs/operations.md` on real servers under writes.
+"""Runs the steps of the manual as they are written, on hosts in namespaces, while an application writes."""
 
-Hosts, ports and paths are replaced by those of the test. It also stands in for systemd, ssh and the user `zebu`.
-"""
-
+import contextlib
 import datetime
-import os
 import pathlib
 import re
 import shutil
-import subprocess
+import socket
+import ssl
+import sys
+import tempfile
+import threading
 import time
+import unittest
 
-from command_line import zebu
-from ensemble import PATIENCE, EnsembleTest, free_ports, synced, wait_for
-from kazoo.security import make_digest_acl_credential
-from machines import FOREIGN, OBSERVER, Machines, make_foreign_data, voters
-from procedures import FIVE, FOUR, ONE, THREE
+from certificates import Authority
+from cryptography.x509.oid import NameOID
+from ensemble import PATIENCE, synced, wait_for
+from installed_hosts import address, own_hosts
+from kazoo.client import KazooClient
+from kazoo.exceptions import ConnectionLoss
+from machines import FOREIGN, OBSERVER, VOTER, WRITE_EVERY
+from manual import DOCS, procedures
 
-PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/operations.md"
-RECONFIG = {
-    "reconfigEnabled": "true",
-    "DigestAuthenticationProvider.superDigest": make_digest_acl_credential("super", "password"),
-}
-STAND_INS = """
-zebu() { "$ZEBU" "$@"; }
-chown() { shift $(($# - 1)); test -e "$1"; }
-scp() { cp "$@"; }
-journalctl() { cat zebu.log; }
-sleep() { command sleep 0.1; }
-"""
+THREE = ["zk1", "zk2", "zk3"]
+FOUR = [*THREE, "zk4"]
+FIVE = [*FOUR, "zk5"]
+STANDBY = ["zk4", "zk5", "zk6"]
+# The znode of the application in the manual's example.
+TOP = "/billing"
 
 
-def procedures():
-    """The lines of commands below each heading, by the name of their test."""
-    found = {}
-    for section in re.split(r"^##+ ", PAGE.read_text(), flags=re.M):
-        if blocks := re.findall(r"```sh\n(.*?)```", section, flags=re.S):
-            found["test_" + section.splitlines()[0].lower().replace(" ", "_")] = "".join(blocks)
-    return found
+class Application(threading.Thread):
+    """Creates one znode after the other, all in one session."""
+
+    def __init__(self, client):
+        super().__init__(daemon=True)
+        self.client, self.session = client, client.client_id[0]
+        self.acknowledged = []
+        self.ending = threading.Event()
+        self.start()
+
+    def run(self):
+        while not self.ending.wait(WRITE_EVERY):
+            # Its server may be stopped at any time. Such a write just isn't acknowledged.
+            with contextlib.suppress(ConnectionLoss):
+                self.acknowledged.append(self.client.create(f"{TOP}/write-", sequence=True))
+
+    def expect_write(self, when):
+        # The first one may have been on its way.
+        wanted = len(self.acknowledged) + 2
+        wait_for(f"writes go on {when}", lambda: len(self.acknowledged) >= wanted or not self.is_alive())
+        assert self.is_alive(), f"the application has failed {when}"
+
+    def finish(self):
+        self.ending.set()
+        self.join(PATIENCE)
+        session = synced(self.client).client_id[0]
+        self.client.stop()
+        assert session == self.session, "the application has lost its session"
 
 
-def commands(lines):
-    """Joins each assignment with the lines after it, up to the next `systemctl`, so that they run in one shell."""
-    found = []
-    for line in lines:
-        if found and re.match(r"\w+=", found[-1]) and not line.startswith("systemctl"):
-            found[-1] += "\n" + line
-        else:
-            found.append(line)
-    return found
+class Guide(unittest.TestCase):
+    def setUp(self):
+        self.hosts = self.enterContext(own_hosts())
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.installed = set()
+        self.tls = {}
+        self.application = None
+        self.acknowledged = set()
+        self.addCleanup(self.show_logs)
 
+    def show_logs(self):
+        """Pytest only shows this after a failure."""
+        for host in sorted(self.installed):
+            print(f"-- the log of {host}:", self.hosts.run(host, "journalctl -u zebu -n 20"), sep="\n", file=sys.stderr)
 
-class Guide(EnsembleTest):
-    def begin(self, members, size=5, **settings):
-        """Starts an ensemble. The other machines have the same list of members, and no `myid`."""
-        machines = self.ensemble = Machines(self._testMethodName, size)
-        self.addCleanup(machines.close)
-        machines.settings |= settings
-        for server in machines.servers.values():
-            machines.set_members(server.id, members)
-            (server.folder / "root").mkdir()
-            for name in ("rescue.snapshot", "restore.snapshot"):
-                (server.folder / "root" / name).write_text("of an earlier rescue")
-            if server.id not in members:
-                (server.folder / "myid").unlink()
-        self.new_ports = free_ports(2)
-        self.time = ""
-        machines.begin(members)
-        if not settings:
-            # People write spaces, and many editors don't end the last line.
-            for server in machines.servers.values():
-                text = re.sub(r"(?m)^(server\.\d+)=", r" \1 = ", server.config.read_text())
-                server.config.write_text(text + "# The end")
-        return machines
+    def on(self, host, script):
+        if host not in self.installed:
+            self.hosts.install(host)
+            self.installed.add(host)
+        return self.hosts.run(host, script)
 
-    def localised(self, line, here):
-        words = {"/etc/zebu": here.folder, "/var/lib/zebu": here.folder, "/root": here.folder / "root"}
-        words["/srv/log"] = here.folder / "log"
-        words["2026-03-01T14:01:59Z"] = self.time
-        for server in self.ensemble.servers.values():
-            host = f"zk{server.id}"
-            words[host] = server.address
-            words[f"{host}:/root"] = server.folder / "root"
-            words[f"{host}:2888:3888"] = f"{server.host}:{server.quorum_port}:{server.election_port}"
-            words[f"{host}:2889:3889"] = "{}:{}:{}".format(server.host, *self.new_ports)
-            if f"server\\.{server.id}\\b/s/" in line:
-                words[":2888:3888"] = f":{server.quorum_port}:{server.election_port}"
-                words[":2889:3889"] = ":{}:{}".format(*self.new_ports)
-            if f"={host}:" in line:
-                words["PORTS"] = server.address
-        longest_first = "|".join(map(re.escape, sorted(words, key=len, reverse=True)))
-        return re.sub(longest_first, lambda word: str(words[word[0]]), line)
+    def follow(self, heading, *, also=(), instead=None):
+        """Runs a procedure. A running application must be able to write after each step.
 
-    def run_line(self, line, server):
-        if service := re.fullmatch("systemctl (start|restart|stop|disable --now) zebu", line):
-            if service[1] != "start" and server.process is not None:
-                self.assertEqual(server.stop(), 0)
-            if service[1] in ("start", "restart"):
-                server.start()
-                wait_for(f"server {server.id} opens its port", lambda: server.four_letters("ruok"))
-            return
+        The hosts `also` are further members, which take part in the steps for several hosts. `instead` has the words
+        that the manual tells its reader to replace.
+        """
+        for step in procedures()[heading]:
+            hosts = step.hosts
+            if also and len(hosts) > 1:
+                hosts = sorted([*hosts, *also], reverse=hosts[0] > hosts[-1])
 
-        self.assertNotIn("systemctl", line)
-        done = subprocess.run(
-            ["sh", "-ec", STAND_INS + self.localised(line, server)],
-            cwd=server.folder,
-            env={**os.environ, "ZEBU": os.path.abspath(os.environ["ZEBU"])},
-            capture_output=True,
-            text=True,
-            timeout=PATIENCE,
+            script = step.script
+            for old, new in (instead or {}).items():
+                hosts, script = [host.replace(old, new) for host in hosts], script.replace(old, new)
+
+            for host in hosts:
+                self.on(host, script)
+                if self.application:
+                    self.application.expect_write(f"after this on {host}: {script}")
+
+    def client(self, servers):
+        self.on("client", "true")
+        client = KazooClient(
+            ",".join(f"{address(host)}:2181" for host in servers),
+            timeout=30,
+            # It would take most of that timeout to notice the loss of zk3.
+            randomize_hosts=False,
+            connection_retry={"max_tries": -1, "delay": 0.05, "backoff": 1},
+            **self.tls,
         )
-        self.assertEqual(done.returncode, 0, f"on zk{server.id}: {line}\n{done.stdout}{done.stderr}")
+        with self.hosts.network_of("client"):
+            client.start(PATIENCE)
+        self.addCleanup(client.close)
+        self.addCleanup(client.stop)
+        return client
 
-    def follow(self, members, name=None):
-        """Runs the procedure that has the name of this test. Afterwards these members must have all writes."""
-        before, *steps = procedures()[name or self._testMethodName].split("# On ")
-        self.assertEqual(before, "")
-        for step in steps:
-            hosts, *lines = step.splitlines()
-            for host in hosts.removesuffix(":").split(", "):
-                for command in commands(lines):
-                    self.run_line(command, self.ensemble[int(host.removeprefix("zk"))])
+    def start_application(self, servers=THREE):
+        client = self.client(servers)
+        client.ensure_path(TOP)
+        self.application = Application(client)
+        self.addCleanup(self.application.ending.set)
+        self.application.expect_write("at the beginning")
 
-        self.ensemble.expect_members(members)
-        self.ensemble.expect_no_loss()
-        if len(members) > 1:
-            for server in self.ensemble.running():
-                self.assertEqual(server.four_letters("conf").count(":participant"), len(members))
+    def stop_application(self):
+        self.application.finish()
+        self.acknowledged.update(self.application.acknowledged)
+        self.application = None
 
-    def expect_new_ports(self):
-        for server in self.ensemble.running():
-            self.assertIn(":{}:{}:".format(*self.new_ports), server.four_letters("conf"))
+    def writes_at(self, host):
+        client = synced(self.client([host]))
+        found = {f"{TOP}/{name}" for name in client.get_children(TOP)}
+        client.stop()
+        return found
 
-    def lose_disk(self, server):
-        server.kill()
-        shutil.rmtree(server.data())
+    def members_at(self, host):
+        client = synced(self.client([host]))
+        text = client.get("/zookeeper/config")[0].decode()
+        client.stop()
+        return dict(re.findall(r"^server\.\d+=(\w+):\d+:\d+:(\w+)", text, flags=re.M))
 
-    def test_each_procedure_has_a_test(self):
-        self.assertEqual([name for name in procedures() if not hasattr(self, name)], [])
+    def expect(self, voters, observers=()):
+        """These are the members, and each has all acknowledged writes."""
+        acknowledged = self.acknowledged | set(self.application.acknowledged if self.application else ())
+        members = dict.fromkeys(voters, VOTER) | dict.fromkeys(observers, OBSERVER)
+        for host in members:
+            self.assertEqual(acknowledged - self.writes_at(host), set(), f"{host} lacks writes")
+            self.assertEqual(self.members_at(host), members, f"at {host}")
+
+    def begin(self):
+        self.follow("Start an ensemble")
+        self.start_application()
+
+    def begin_secure(self):
+        self.follow("A secure ensemble")
+        self.use_certificate(*(self.hosts.path("client", f"/root/{name}.pem") for name in ("ca", "billing")))
+        self.start_application()
+
+    def use_certificate(self, authority, store):
+        authority, store = (shutil.copy(file, self.folder) for file in (authority, store))
+        self.tls = {"use_ssl": True, "ca": authority, "certfile": store, "keyfile": store}
+
+    def certificate_of(self, host):
+        """The one that its client port shows."""
+        context = ssl.create_default_context(cafile=self.tls["ca"])
+        context.load_cert_chain(self.tls["certfile"])
+        with self.hosts.network_of("client"):
+            plain = socket.create_connection((address(host), 2181), PATIENCE)
+        with context.wrap_socket(plain, server_hostname=host) as connection:
+            return connection.getpeercert()["serialNumber"]
+
+    def process_ids(self, hosts):
+        return {self.on(host, "systemctl show --property=MainPID zebu") for host in hosts}
+
+    def lose_disk(self, host):
+        self.on(host, "systemctl kill --signal=KILL zebu; systemctl stop zebu; rm -r /var/lib/zebu/*")
+
+    # -- The life of an ensemble
+
+    def test_the_life_of_a_plain_ensemble(self):
+        self.begin()
+        saved = self.back_up_and_grow()
+        self.restart_restore_and_shrink(saved)
+
+    def test_the_life_of_a_secure_ensemble(self):
+        self.begin_secure()
+        saved = self.back_up_and_grow()
+
+        before = {host: self.certificate_of(host) for host in FIVE}
+        self.follow("Renewal", also=FIVE[3:])
+        for host in FIVE:
+            wait_for(f"{host} has a new certificate", lambda host=host: self.certificate_of(host) != before[host])
+        self.restart_restore_and_shrink(saved)
+
+    def back_up_and_grow(self):
+        """Returns writes that the backup must have."""
+        self.follow("Look at the ensemble")
+        saved = self.writes_at("zk1")
+        self.follow("Make a backup")
+
+        self.follow("Add a server")
+        self.follow("Add a server", instead={"zk4": "zk5"})
+        self.expect(FIVE)
+
+        self.hosts.install("zk3")
+        self.application.expect_write("without zk3")
+        self.follow("Replace a machine or a disk")
+        self.expect(FIVE)
+        return saved
+
+    def restart_restore_and_shrink(self, saved):
+        before = self.process_ids(FIVE)
+        self.follow("Restart or upgrade", also=FIVE[3:])
+        self.assertEqual(before & self.process_ids(FIVE), set())
+        self.expect(FIVE)
+
+        last_write = self.application.acknowledged[-1]
+        self.stop_application()
+        self.follow("Restore stopped servers", also=FIVE[3:])
+        self.acknowledged = saved
+        self.expect(FIVE)
+        self.assertNotIn(last_write, self.writes_at("zk1"))
+
+        self.start_application()
+        self.follow("Remove servers")
+        self.stop_application()
+        self.expect(THREE)
+
+    def test_a_standalone_server_grows_to_three(self):
+        self.follow("Debian and Ubuntu")
+        self.start_application(["zk1"])
+        self.follow("Grow from one server to three")
+        self.stop_application()
+        self.expect(THREE)
+
+    def test_the_care_of_one_member(self):
+        self.begin()
+        self.follow("Empty a server")
+        self.on("zk3", "test -e /var/lib/zebu/*/replaced-by.*/currentEpoch")
+
+        self.on("zk3", "mkdir /srv/log")
+        self.follow("Move the log to another disk")
+        self.on("zk3", "ls /srv/log/*/log.*")
+        self.assertNotIn("all data will be copied", self.on("zk3", "journalctl -u zebu"))
+
+        self.follow("Change an address")
+        self.assertIn("zk3:2889:3889", self.on("zk1", "zebu cli config"))
+
+        self.lose_disk("zk3")
+        with self.assertRaisesRegex(AssertionError, "/srv/log has data"):
+            self.follow("Replace a machine or a disk")
+        self.on("zk3", "zebu data reset --discard /etc/zebu")
+        self.follow("Replace a machine or a disk")
+        self.stop_application()
+        self.expect(THREE)
+
+    def test_members_from_a_template(self):
+        def apply_template(hosts):
+            lines = ["dataDir=/var/lib/zebu", "clientPort=2181", "tickTime=2000", "initLimit=10", "syncLimit=5"]
+            lines += ["reconfigEnabled=false", *(f"server.{host[2:]}={host}:2888:3888" for host in hosts)]
+            for host in hosts:
+                self.on(host, f"printf '%s\\n' {' '.join(lines)} > /etc/zebu/zoo.cfg")
+
+        apply_template(THREE)
+        for host in THREE:
+            self.on(host, f"echo {host[2:]} > /var/lib/zebu/myid; systemctl start zebu")
+        self.start_application()
+
+        apply_template(FOUR)
+        self.follow("Change members by restart")
+        self.stop_application()
+        self.expect(FOUR)
+
+    # -- Security
+
+    def test_the_example_keeps_strangers_out(self):
+        self.begin_secure()
+        self.on("zk1", "zebu cert issue other")
+        self.on("client", "scp zk1:other.pem .")
+        cli = "zebu cli -s zk1 --timeout 2000"
+        self.assertEqual(self.on("client", f"{cli} --ca ca.pem --cert billing.pem get /billing/rate").strip(), "19")
+
+        for words in ("get /billing/rate", "create /billing/forged", "create /other"):
+            code, text = self.hosts.attempt("client", f"{cli} --ca ca.pem --cert other.pem {words}")
+            self.assertNotEqual(code, 0, words)
+            self.assertRegex(text, "(?i)permission")
+
+        # Anybody with a session could read this znode.
+        for options in ("", "--ca ca.pem"):
+            code, text = self.hosts.attempt("client", f"{cli} {options} ls /")
+            self.assertNotEqual(code, 0, options)
+            self.assertNotIn("billing", text)
+
+        # Other users of a server's host.
+        for name in ("operator.login", "ensemble.join", "ca.key", "server.pem", "jaas.conf", "session-secret"):
+            self.assertEqual(self.on("zk1", f"stat -c %a /etc/zebu/{name}").strip(), "600", name)
+
+    def test_certificates_of_another_authority(self):
+        (self.folder / "company").mkdir()
+        company = Authority(self.folder / "company", "company")
+        for host in THREE:
+            store, key = company.issue(host, (NameOID.COMMON_NAME, host), hosts=[host])
+            self.on(host, "true")
+            self.hosts.path(host, f"/root/{host}.crt").write_bytes(store.read_bytes().removeprefix(key.read_bytes()))
+            shutil.copy(key, self.hosts.path(host, "/root"))
+        shutil.copy(company.path, self.hosts.path("zk1", "/root"))
+
+        self.follow("Your own certificates")
+        for host in THREE:
+            self.on(host, "systemctl enable --now zebu")
+        self.on("zk1", "zebu status --wait")
+
+        self.use_certificate(company.path, company.issue("billing", (NameOID.COMMON_NAME, "billing"))[0])
+        self.start_application()
+        self.stop_application()
+        self.expect(THREE)
+
+    # -- Troubleshooting
+
+    def test_a_server_with_a_cut_log_accepts_it(self):
+        self.follow("Debian and Ubuntu")
+        self.start_application(["zk1"])
+        # The end of its session is the last transaction.
+        self.stop_application()
+        self.on("zk1", "systemctl stop zebu")
+        (log,) = self.hosts.path("zk1", "/var/lib/zebu").glob("*/log.*")
+        with open(log, "r+b") as file:
+            file.truncate(len(file.read().rstrip(b"\0")) - 30)
+        self.assertEqual(self.hosts.attempt("zk1", "zebu data verify /etc/zebu")[0], 1)
+
+        self.follow("Accept incomplete data")
+        self.assertEqual(self.acknowledged - self.writes_at("zk1"), set())
+
+    def test_a_member_with_foreign_data_is_emptied(self):
+        self.begin()
+        self.on("zk6", "zebu init /etc/zebu --servers zk6 --id 1; systemctl start zebu; zebu status --wait")
+        self.on("zk6", "zebu cli create /foreign; systemctl stop zebu")
+        self.on("zk3", "systemctl stop zebu; rm -r /var/lib/zebu/*/; scp -r 'zk6:/var/lib/zebu/*/' /var/lib/zebu")
+        self.on("zk3", "chown -R zebu: /var/lib/zebu; zebu data accept /etc/zebu; systemctl start zebu")
+        wait_for("zk3 stays out", lambda: FOREIGN in self.on("zk3", "journalctl -u zebu"))
+
+        self.follow("A server has foreign data")
+        self.stop_application()
+        self.expect(THREE)
+
+    def test_two_of_three_disks_are_lost(self):
+        self.begin()
+        self.lose_disk("zk2")
+        self.application.expect_write("that need the survivor")
+        self.stop_application()
+        self.lose_disk("zk3")
+
+        self.follow("Most disks are lost")
+        self.expect(THREE)
+
+    def test_a_deleteall_is_undone(self):
+        self.begin()
+        self.on("zk1", "zebu cli create /app; zebu cli create /app/config needed")
+        # Later writes would be undone.
+        self.stop_application()
+        before = datetime.datetime.now(datetime.UTC).isoformat(timespec="milliseconds")
+        time.sleep(0.01)
+        self.on("zk1", "zebu cli deleteall /app")
+
+        self.follow("Undo a deleteall", instead={"2026-03-01T14:01:59Z": before})
+        self.expect(THREE)
+        self.assertEqual(self.client(["zk2"]).get("/app/config")[0], b"needed")
+
+    def test_a_standby_site_takes_over(self):
+        self.begin()
+        for host in STANDBY:
+            # The manual says to leave this line out for an observer.
+            self.follow("Add a server", instead={"zebu member promote zk4": "zebu status --wait", "zk4": host})
+        # Writes that the observers don't have yet would be lost.
+        self.stop_application()
+        self.expect(THREE, observers=STANDBY)
+        for host in THREE:
+            self.hosts.install(host)
+
+        self.follow("Promote the observers of a standby site")
+        self.expect(STANDBY)
+
+
+class Pages(unittest.TestCase):
+    def test_each_procedure_is_run_by_a_test(self):
+        followed = re.findall(r'self\.follow\("(.+?)"', pathlib.Path(__file__).read_text())
+        self.assertEqual(set(followed), set(procedures()))
 
     def test_no_procedure_sets_a_client_port(self):
         # It would be a plain port on all addresses, also where the operator allows only TLS or one address.
-        self.assertEqual([name for name, lines in procedures().items() if re.search(r";\d|clientPort=", lines)], [])
-
-    def test_restart_or_upgrade(self):
-        before = {server.process.pid for server in self.begin(THREE).running()}
-        _, *lines = procedures()[self._testMethodName].splitlines()
-        for server in self.ensemble.running():
-            for line in lines:
-                self.run_line(re.sub(r"zk1\b(?!,)", f"zk{server.id}", line), server)
-
-        self.ensemble.expect_members(THREE)
-        self.ensemble.expect_no_loss()
-        self.assertFalse(before & {server.process.pid for server in self.ensemble.running()})
-
-    def test_grow_from_one_server_to_three(self):
-        self.begin({})
-        self.follow(THREE)
-
-    def expect_growing_to_stop_early(self, reason):
-        old = self.ensemble[1]
-        before = old.process.pid
-        with self.assertRaisesRegex(AssertionError, f"\\n{reason}"):
-            self.follow(THREE, "test_grow_from_one_server_to_three")
-        self.assertEqual((old.process.pid, old.mode()), (before, "standalone"))
-
-    def test_growing_stops_early_if_a_new_server_has_data(self):
-        data = self.begin({})[3].data()
-        data.mkdir(exist_ok=True)
-        (data / "snapshot.0").touch()
-        self.expect_growing_to_stop_early("this server has data")
-
-    def test_growing_stops_early_if_it_would_remove_the_client_port(self):
-        config = self.begin({})[1].config
-        config.write_text(config.read_text().replace("clientPort=", "# clientPort="))
-        self.expect_growing_to_stop_early("no client port")
-
-    def test_growing_stops_early_if_it_would_remove_one_of_two_client_ports(self):
-        config = self.begin({})[1].config
-        text = config.read_text().replace("clientPort=", "secureClientPort=")
-        config.write_text(text + "\nserver.1=zk1:2888:3888;2181\n")
-        self.expect_growing_to_stop_early("this line has a client port")
-
-    def test_if_the_new_servers_started_first(self):
-        machines = self.begin({})
-        for server_id in THREE:
-            machines[server_id].write_id()
-        machines.restart(2, THREE)
-        machines.restart(3, THREE)
-        machines.client(machines[2]).stop()
-        machines.restart(1, THREE)
-        machines[1].wait_for_log(FOREIGN)
-        self.follow(THREE)
-
-    def test_add_by_restart(self):
-        self.begin(THREE)
-        self.follow(FOUR)
-
-    def test_add_by_reconfig(self):
-        machines = self.begin(THREE, **RECONFIG)
-        wait_for("server 1 has a dynamic file", lambda: "dynamicConfigFile" in machines[1].config.read_text())
-        copy = machines[1].config.read_text().replace("server1", "server4")
-        machines[4].config.write_text(f"{copy}clientPort={machines[4].client_port}\n# The end")
-        self.follow(FOUR)
-
-    def test_remove_by_restart(self):
-        self.begin(FIVE)
-        self.follow(FOUR)
-
-    def test_remove_by_reconfig(self):
-        self.begin(FIVE, **RECONFIG)
-        self.follow(FOUR)
-
-    def test_shrink_to_one_server(self):
-        self.begin(THREE)
-        self.follow(ONE)
-
-    def test_replace_a_machine_or_a_disk(self):
-        server = self.begin(THREE)[3]
-        self.lose_disk(server)
-        (server.folder / "myid").unlink()
-        self.follow(THREE)
-
-    def test_empty_a_server(self):
-        server = self.begin(THREE)[3]
-        self.follow(THREE)
-        self.assertEqual(len(list(server.data().glob("replaced-by.*/currentEpoch"))), 1)
-
-    def test_promote_by_restart(self):
-        self.begin(THREE | {4: OBSERVER})
-        self.follow(FOUR)
-
-    def test_promote_by_reconfig(self):
-        self.begin(THREE | {4: OBSERVER}, **RECONFIG)
-        self.follow(FOUR)
-
-    def test_promote_the_observers_of_a_standby_site(self):
-        standby = (4, 5, 6)
-        for settings in ({}, RECONFIG):
-            with self.subTest(settings=settings):
-                machines = self.begin(THREE | dict.fromkeys(standby, OBSERVER), size=6, **settings)
-                # Writes that the observers don't have yet would be lost.
-                machines.writer.pause()
-                for server_id in standby:
-                    synced(machines.client(machines[server_id])).stop()
-                zxid = machines.leader().zxid()
-                for server_id in standby:
-                    wait_for("the observer has all", lambda at=machines[server_id], zxid=zxid: at.zxid() >= zxid)
-                for server_id in THREE:
-                    machines[server_id].kill()
-                self.follow(voters(standby))
-
-    def test_change_ports_by_restart(self):
-        self.begin(THREE)
-        self.follow(THREE)
-        self.expect_new_ports()
-
-    def test_change_ports_by_reconfig(self):
-        self.begin(THREE, **RECONFIG)
-        self.follow(THREE)
-        self.expect_new_ports()
-
-    def test_move_the_log_to_another_disk(self):
-        server = self.begin(THREE)[3]
-        self.follow(THREE)
-        self.assertEqual(server.logged("all data will be copied"), [])
-        self.assertEqual(list(server.data().glob("log.*")), [])
-
-    def test_a_server_notices_the_moved_log_without_the_new_setting(self):
-        server = self.begin({})[1]
-        server.stop()
-        before = server.config.read_text()
-        self.run_line("zebu data move-log /etc/zebu/zoo.cfg /srv/log", server)
-        server.config.write_text(before)
-
-        server.start()
-        self.assertEqual(server.process.wait(PATIENCE), 3)
-        self.assertTrue(server.logged("previously used a separate dataLogDir"))
-        server.kill()
-
-    def test_move_the_log_of_a_server_that_has_none_yet(self):
-        machines = self.begin(THREE)
-        machines.writer.pause()
-        self.lose_disk(machines[3])
-        machines[3].start()
-        machines.all_serve()
-        self.assertEqual(list(machines[3].data().glob("log.*")), [])
-
-        self.follow(THREE, "test_move_the_log_to_another_disk")
-        self.assertEqual(machines[3].logged("all data will be copied"), [])
-
-    def test_accept_incomplete_data(self):
-        machines = self.begin({})
-        machines.writer.pause()
-        # Its two transactions are the last ones.
-        machines.client(machines[1]).stop()
-        machines[1].stop()
-        (log,) = machines[1].data().glob("log.*")
-        log.write_bytes(log.read_bytes().rstrip(b"\0")[:-30])
-        self.assertEqual(zebu("data", "verify", machines[1].config).returncode, 1)
-        self.follow(ONE)
+        scripts = [step.script for steps in procedures().values() for step in steps]
+        self.assertEqual([script for script in scripts if re.search(r";\d|clientPort=", script)], [])
 
     def test_no_step_names_the_files_of_a_server(self):
-        for page in (PAGE, PAGE.with_name("backups.md")):
-            self.assertEqual(re.findall(r"version-2|zebu\.[a-z]+", page.read_text()), [], page)
-
-    def test_a_server_has_foreign_data(self):
-        server = self.begin(THREE)[3]
-        self.lose_disk(server)
-        make_foreign_data(server.data(), server.id, epochs=1)
-        server.start()
-        server.wait_for_log(FOREIGN)
-        self.follow(THREE)
-
-    def test_most_disks_are_lost(self):
-        machines = self.begin(THREE)
-        self.lose_disk(machines[2])
-        machines.writer.expect_write("that needs the survivor")
-        self.lose_disk(machines[3])
-        machines.restart(2, THREE)
-        self.follow(THREE)
-
-    def test_undo_a_deleteall(self):
-        machines = self.begin(THREE)
-        client = machines.client(machines[1])
-        client.create("/app/config", b"needed", makepath=True)
-        # Later writes would be undone.
-        machines.writer.pause()
-        self.time = datetime.datetime.now(datetime.UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
-        time.sleep(0.01)
-        client.delete("/app", recursive=True)
-        client.stop()
-
-        self.follow(THREE)
-        self.assertEqual(synced(machines.client(machines[2])).get("/app/config")[0], b"needed")
+        for page in ("operations.md", "troubleshooting.md", "backups.md"):
+            self.assertEqual(re.findall(r"version-2|zebu\.[a-z]+", (DOCS / page).read_text()), [], page)
