@@ -1,0 +1,32 @@
+"""`zebu status` finds Apache's servers, and makes none of them log a warning."""
+
+import json
+
+from mixed import MixedTest, zebu
+
+from ensemble import wait_for
+
+
+def states(*arguments):
+    return {member["id"]: member["state"] for member in json.loads(zebu("status", "--json", *arguments))["members"]}
+
+
+class Status(MixedTest):
+    def test_a_mixed_ensemble_is_seen_from_either_kind_of_server(self):
+        ensemble = self.led_by_the_last("zebu", "zebu", "apache")
+        first, second, apache = ensemble.servers.values()
+        for server in (first, apache):
+            zebu("status", server.address, "--wait=60")
+
+        # Nobody writes, so the command has to.
+        addresses = ",".join(server.address for server in ensemble.servers.values())
+        self.assertIn("stop now? yes", zebu("status", addresses, "--can-stop", "--wait=60"))
+
+        second.kill()
+        wait_for("it is missed", lambda: states(first.address) == {1: "present", 2: "missing", 3: "present"})
+        wait_for("one voter is missed", lambda: "missing: " in zebu("status", apache.address))
+
+        first.kill()
+        wait_for("the quorum is lost", lambda: not apache.mode())
+        self.assertIn("without a quorum", zebu("status", apache.config, code=1))
+        self.assertEqual(ensemble.log_lines("Len error", "unknown word"), [])
