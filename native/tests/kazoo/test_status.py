@@ -143,7 +143,7 @@ class Waiting(StatusTest):
         first.start()
         self.assertEqual(alive.wait(PATIENCE), 0)
         second.start()
-        self.await_message(whole, "waiting for 127.0.0.1 (missing: it is not in sync with the leader")
+        self.await_message(whole, "waiting for server 3 (missing: it is not in sync with the leader")
         code, output = zebu_result("status", first.address, "--wait=1")
         self.assertEqual((code, "gave up after 1 s of waiting for" in output), (1, True), output)
 

@@ -174,8 +174,17 @@ impl Roster {
         } else if !has_spare(ensemble, &possible) && !self.present().is_empty() {
             Margin::NoSpare
         } else {
-            Margin::Unknown
+            self.margin_by_numbers(ensemble)
         }
+    }
+
+    /// Where a majority is a quorum, it doesn't matter which voters the leader misses.
+    fn margin_by_numbers(&self, ensemble: &Ensemble) -> Margin {
+        let has_weights = ensemble.voters().any(|id| ensemble.weight(id).is_some());
+        let (Some(out_of_sync), false) = (self.voters_out_of_sync, has_weights) else { return Margin::Unknown };
+
+        let in_sync = (ensemble.voters().count() as u64).saturating_sub(out_of_sync);
+        if in_sync > ensemble.quorum_size() as u64 { Margin::Spare } else { Margin::NoSpare }
     }
 }
 

@@ -35,10 +35,11 @@ fn presences(roster: &Roster) -> Vec<Presence> {
 fn the_numbers_of_a_leader_decide_about_silent_members_if_they_can() {
     for (synced, third_serves, expected, margin) in [
         (2, false, [Serves, InSync, InSync], Margin::Spare),
-        (1, false, [Serves, Unknown, Unknown], Margin::Unknown),
+        (1, false, [Serves, Unknown, Unknown], Margin::NoSpare),
         (1, true, [Serves, NotWithLeader, Serves], Margin::NoSpare),
     ] {
         let mut leader = serving(1, Role::Leader, WITH_PORTS);
+        leader.counters.voters = Some(3);
         leader.counters.synced_followers = Some(synced);
         let third = if third_serves { serving(3, Role::Follower, WITH_PORTS) } else { refusing(3) };
 

@@ -10,8 +10,10 @@ use zebu_protocol::id::{Epoch, ServerId, Zxid};
 /// One server.
 pub struct Row<'a> {
     pub id: Option<ServerId>,
-    /// Its client address, or else its host.
+    /// Its client address, or else as in "server 3".
     pub name: String,
+    /// Its client address, or else its host.
+    pub place: Option<String>,
     pub status: Option<&'a Result<ServerStatus, StatusError>>,
     /// `None` unless it is known to be a member.
     pub presence: Option<Presence>,
@@ -48,6 +50,7 @@ impl<'a> Row<'a> {
         Row {
             id: server.id,
             name: server.address.to_string(),
+            place: Some(server.address.to_string()),
             status: Some(&server.status),
             presence: server.id.and_then(|id| roster.members.get(&id)).map(|member| member.presence),
             is_leader: server.id.is_some() && server.id == roster.leader,
@@ -57,10 +60,11 @@ impl<'a> Row<'a> {
     }
 
     pub fn of_member(id: ServerId, member: &'a MemberStatus, roster: &Roster) -> Row<'a> {
-        let name = member.address.as_ref().map(HostPort::to_string).or_else(|| member.host.clone());
+        let address = member.address.as_ref().map(HostPort::to_string);
         Row {
             id: Some(id),
-            name: name.unwrap_or_else(|| format!("server {id}")),
+            name: address.clone().unwrap_or_else(|| format!("server {id}")),
+            place: address.or_else(|| member.host.clone()),
             status: member.status.as_ref(),
             presence: Some(member.presence),
             is_leader: roster.leader == Some(id),
@@ -122,7 +126,7 @@ impl<'a> Row<'a> {
     /// Why there is no status, in a few words.
     fn obstacle(&self) -> String {
         match self.status {
-            None => "no known client port answers".into(),
+            None => "its client port was not found".into(),
             Some(Err(StatusError::Connect(error))) if is_refusal(error) => "connection refused".into(),
             Some(Err(StatusError::Connect(error))) => error.to_string(),
             Some(Err(StatusError::Timeout)) => "no answer in time".into(),

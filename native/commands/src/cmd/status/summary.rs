@@ -82,6 +82,9 @@ fn members(roster: &Roster) -> Option<String> {
     }
     if !unknown.is_empty() {
         parts.push(format!("unknown: {}", servers(&unknown)));
+        if let Some(count @ 1..) = roster.voters_out_of_sync {
+            parts.push(format!("missing: {count} of the voters, says the leader"));
+        }
     }
     match roster.margin() {
         Margin::NoQuorum => parts.push("the ensemble has no quorum".into()),

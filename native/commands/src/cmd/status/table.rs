@@ -33,11 +33,11 @@ pub fn of(roster: &Roster) -> String {
 
 fn cells(row: &Row<'_>, rows: &[Row<'_>]) -> Vec<String> {
     let (Some(status), Some(zxid)) = (row.serving(), row.zxid()) else {
-        return vec![or_dash(row.id), row.name.clone(), row.trouble()];
+        return vec![or_dash(row.id), or_dash(row.place.as_ref()), row.trouble()];
     };
     vec![
         or_dash(row.id),
-        row.name.clone(),
+        or_dash(row.place.as_ref()),
         status.role.to_string(),
         zxid.epoch().to_string(),
         format!("0x{:x}", zxid.0),

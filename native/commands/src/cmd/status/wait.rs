@@ -11,15 +11,18 @@ use std::pin::pin;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
 use zebu_live::health::{Answer, Concern, ServerConcern, StopVerdict};
+use zebu_protocol::id::ServerId;
 
 /// The time between two questions.
-const PAUSE: Duration = Duration::from_millis(300);
+const PAUSE: Duration = Duration::from_millis(500);
 
 /// For so long, nothing is said about the waiting.
 const QUIET: Duration = Duration::from_secs(2);
 
 /// An obstacle that needs the user ends the waiting after this time. It may briefly appear while a server restarts.
 const GRACE: Duration = Duration::from_secs(10);
+
+const LIST_ALL: &str = "give the client addresses of all members, on a host that reaches them";
 
 /// Why the answer is not yes.
 struct Obstacle {
@@ -123,7 +126,17 @@ fn obstacle(question: Question<'_>, reply: &Reply) -> Obstacle {
     let rows = row::all(roster);
     let awaited: Vec<_> = rows.iter().filter_map(|row| awaited_server(question, row)).collect();
     let text = if awaited.is_empty() { summary_in_one_line(roster) } else { awaited.join(", and for ") };
-    Obstacle { text, remedy: None }
+    let is_stuck = reply.answer == Answer::Unknown && roster.unknown().iter().any(|id| is_untraceable(*id, roster));
+    Obstacle { text, remedy: if is_stuck { Some(LIST_ALL) } else { None } }
+}
+
+/// Whether a member would not be found even if it served. The given servers have a leader, but can't tell the member's
+/// client port, and its host allows no guess.
+fn is_untraceable(id: ServerId, roster: &Roster) -> bool {
+    let Some(member) = roster.members.get(&id) else { return false };
+    let shares_host = roster.members.values().filter(|other| other.host == member.host).count() > 1;
+    let is_told = roster.given.iter().any(|server| server.has_view);
+    health::is_healthy(&roster.given) && !is_told && member.address.is_none() && shares_host
 }
 
 /// A given address at which something else answers, or TLS fails.
@@ -139,16 +152,14 @@ fn mistaken_address(roster: &Roster) -> Option<Obstacle> {
     None
 }
 
-/// What to do if the verdict only lacks evidence from members that work, but can't be asked from here.
+/// What to do if the verdict lacks evidence from a member that waiting won't make answer here.
 fn remedy_for(verdict: &StopVerdict, roster: &Roster) -> Option<&'static str> {
     let StopVerdict::Unchecked(findings) = verdict else { return None };
     let is_out_of_reach = |finding: &ServerConcern| {
-        matches!(finding.concern, Concern::NotFound | Concern::NoAnswer) && roster.present().contains(&finding.server)
+        let works_or_hides = roster.present().contains(&finding.server) || is_untraceable(finding.server, roster);
+        matches!(finding.concern, Concern::NotFound | Concern::NoAnswer) && works_or_hides
     };
-    if findings.iter().any(is_out_of_reach) {
-        return Some("run this command where it reaches the client ports of all members, and list them");
-    }
-    None
+    if findings.iter().any(is_out_of_reach) { Some(LIST_ALL) } else { None }
 }
 
 /// `None` if the question doesn't wait for this server.
