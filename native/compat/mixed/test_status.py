@@ -2,8 +2,10 @@
 
 import json
 
+# First, because it adds the folder of `ensemble` to the path.
 from mixed import MixedTest, zebu
 
+# isort: split
 from ensemble import wait_for
 
 
