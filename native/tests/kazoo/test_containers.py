@@ -108,6 +108,17 @@ class OneContainer(ContainerTest):
         self.assertEqual(self.server.exit_code(), 0, self.server.log.read_text())
         self.server.program = serve
 
+    def test_the_operator_backs_up_protected_znodes(self):
+        self.server.mount("/data")
+        self.server.start()
+        self.ensemble.all_serve()
+        login = ["-s", self.server.address, "--auth", "digest:app:password"]
+        self.assertEqual(zebu("cli", *login, "create", "/app", "x", "auth::cdrwa").returncode, 0)
+
+        backup = ["zebu", "backup", "/data/monday.snapshot"]
+        self.assertFalse(self.server.passes(backup))
+        self.assertTrue(self.server.passes([*backup, "-s", "/conf"]))
+
     def test_commands_use_the_directories_of_the_server(self):
         config, backup = "/etc/zebu/zoo.cfg", "/logs/monday.snapshot"
         self.server.mount("/logs")
