@@ -218,6 +218,7 @@ mod tests {
                 "bench" => " mix",
                 "init" => " dir --id 1",
                 "recipe" => " lock /a",
+                "restore" => " file --running",
                 _ => "",
             };
             let name = command.get_name();

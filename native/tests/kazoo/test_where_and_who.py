@@ -255,6 +255,17 @@ class WhereAndWho(EnsembleTest):
                 # The first byte of a session id is the id of its server.
                 self.assertIn("ephemeralOwner = 0x2", said)
 
+    @unittest.skipUnless(os.geteuid() == 0, "only root can give a file away")
+    def test_root_hears_that_the_server_may_not_own_restored_data(self):
+        server = self.start({})
+        backup = server.folder / "backup"
+        self.zebu("backup", backup, "-s", server.folder)
+        server.stop()
+
+        self.assertNotIn("chown", self.zebu("restore", "--replace", backup, server.folder))
+        os.chown(server.config, 65534, 65534)
+        self.assertIn("chown -R --reference", self.zebu("restore", "--replace", backup, server.folder))
+
     @needs_namespaces
     def test_the_operator_needs_no_options_but_heavy_commands_do(self):
         server = self.start(ONLY_TLS)

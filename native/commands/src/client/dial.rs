@@ -117,7 +117,7 @@ fn with_remedy(error: &io::Error) -> String {
 /// Why a server was given up, with advice if it has behaved like a port with TLS toward a client without it.
 pub fn explain_failure(why: &ConnectError, uses_tls: bool) -> String {
     match why {
-        ConnectError::NotServing | ConnectError::Protocol(_) if !uses_tls => format!("{why} ({TLS_ADVICE})"),
+        ConnectError::NotServing | ConnectError::Protocol(_) if !uses_tls => format!("{why}; {TLS_ADVICE}"),
         _ => why.to_string(),
     }
 }

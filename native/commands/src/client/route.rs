@@ -196,8 +196,11 @@ pub fn endpoints(path: &Path) -> Result<Endpoints, RouteError> {
 
 /// TLS for the port of a server's `zoo.cfg` that has these stores.
 pub fn tls_at(endpoints: &Endpoints, stores: &Stores, host: &str, access: &Access) -> Result<ClientTls, RouteError> {
-    let tls =
-        own_server::tls(stores, host, access).map_err(|error| RouteError::Stores(endpoints.file.clone(), error))?;
+    let tls = own_server::tls(stores, host, access).map_err(|error| match error {
+        // That file has nothing to do with the configuration.
+        StoresError::Given(error) => RouteError::Tls(error),
+        other => RouteError::Stores(endpoints.file.clone(), other),
+    })?;
     // A server that asks for no certificate doesn't mind what is wrong with its own.
     Ok(if stores.needs_certificate || access.identity.is_some() { checked(tls) } else { tls })
 }

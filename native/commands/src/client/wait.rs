@@ -155,7 +155,9 @@ impl fmt::Display for Obstacle {
                 "it closes each connection, so it may expect TLS or a certificate, have too many clients, \
                  or not be a client port",
             ),
-            Obstacle::ExpectsTls => f.write_str("this port expects TLS, so add --ca"),
+            Obstacle::ExpectsTls => {
+                f.write_str("this port expects TLS, so add --ca and --cert, or give -s the server's zoo.cfg")
+            }
             Obstacle::OtherProtocol => f.write_str("this is not a client port of ZooKeeper, which is usually 2181"),
             Obstacle::NoQuorum => f.write_str("the server runs, but has no quorum"),
             Obstacle::SteppedAside(resource) => write!(f, "the server is short of {resource}, and has stepped aside"),

@@ -13,6 +13,9 @@ pub fn explain(reason: &str, who: &Who) -> String {
         ("this login lacks a permission on the znode /", "a login that has all permissions on /")
     } else if reason == "Not authenticated" {
         ("the server refuses the login", "the right user and password")
+    } else if reason.contains("requires a login") && matches!(who, Who::NotOperator(_)) {
+        // The server's advice is about other logins than the operator's.
+        ("the server requires a login", "such a login")
     } else {
         (reason, "such a login")
     };

@@ -52,6 +52,7 @@ pub struct Args {
         alias = "servers",
         value_name = "HOST:PORT,…|ZOO_CFG",
         value_delimiter = ',',
+        requires = "running",
         conflicts_with = "config"
     )]
     server: Vec<Target<AdminUrl>>,
