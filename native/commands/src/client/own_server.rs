@@ -85,11 +85,11 @@ pub fn tls(stores: &Stores, host: &str, access: &Access) -> Result<ClientTls, St
     let own = OwnServer { host: host.into(), is_loopback: is_loopback(host) };
     let ca = access.ca.as_ref().or(stores.trust.as_ref()).or(stores.key.as_ref()).ok_or(StoresError::NoStore)?;
     let cfg = ClientTlsCfg { ca: ca.clone(), identity: access.identity.clone(), check_names: access.check_names };
-    let given = ClientTls::new(&cfg).map_err(|error| {
+    let mut given = ClientTls::new(&cfg).map_err(|error| {
         let has_given_files = access.ca.is_some() || access.identity.is_some();
         if has_given_files { StoresError::Given(error) } else { StoresError::Authority(error) }
     })?;
-    let given = given.with_own_server(own);
+    given.set_own_server(own);
 
     let Some(key_store) = &stores.key else { return Ok(given) };
     match given.with_key_store(key_store, access.ca.is_none()) {

@@ -202,7 +202,10 @@ pub fn tls_at(endpoints: &Endpoints, stores: &Stores, host: &str, access: &Acces
         other => RouteError::Stores(endpoints.file.clone(), other),
     })?;
     // A server that asks for no certificate doesn't mind what is wrong with its own.
-    Ok(if stores.needs_certificate || access.identity.is_some() { checked(tls) } else { tls })
+    if stores.needs_certificate || access.identity.is_some() {
+        warn_of_problem(&tls);
+    }
+    Ok(tls)
 }
 
 /// TLS as the options ask for it.
@@ -215,15 +218,14 @@ pub fn given_tls(access: &Access) -> Result<Option<ClientTls>, RouteError> {
         return Ok(None);
     };
     let cfg = ClientTlsCfg { ca, identity: access.identity.clone(), check_names: access.check_names };
-    Ok(Some(checked(ClientTls::new(&cfg)?)))
+    Ok(Some(ClientTls::new(&cfg).inspect(warn_of_problem)?))
 }
 
 /// Warns if servers will refuse the certificate.
-fn checked(tls: ClientTls) -> ClientTls {
+fn warn_of_problem(tls: &ClientTls) {
     if let Some(problem) = tls.problem() {
         say_error!("zebu: warning: {}", problem.text);
     }
-    tls
 }
 
 /// The user's own login, or else the operator's.

@@ -68,13 +68,12 @@ impl ClientTls {
         })
     }
 
-    /// The same, for a client that has read the `zoo.cfg` of a server.
-    #[must_use]
-    pub fn with_own_server(self, server: OwnServer) -> ClientTls {
-        ClientTls { own_server: Some(server), ..self }
+    /// Names the server whose `zoo.cfg` the client has read.
+    pub fn set_own_server(&mut self, server: OwnServer) {
+        self.own_server = Some(server);
     }
 
-    /// The same with the key store of that server. The client shows its certificate unless it has one of its own. With
+    /// A copy with the key store of that server. The client shows its certificate unless it has one of its own. With
     /// `trusts_chain`, it also trusts the certificates in there, since a server's trust store may only know its clients.
     ///
     /// # Errors

@@ -58,8 +58,8 @@ impl ClientTls {
         Err(TlsError::Disabled)
     }
 
-    pub fn with_own_server(self, _: OwnServer) -> ClientTls {
-        match self {}
+    pub fn set_own_server(&mut self, _: OwnServer) {
+        match *self {}
     }
 
     pub fn with_key_store(&self, _: &Store, _: bool) -> Result<ClientTls, TlsError> {
