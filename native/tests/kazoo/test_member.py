@@ -233,6 +233,26 @@ class Changes(MemberTest):
         self.init(third, "--join", file)
         self.ensemble.start()
 
+    def test_a_secure_standalone_server_grows(self):
+        first = self.new_server(1)
+        self.init(first, "--secure")
+        first.start()
+        self.succeeds(zebu("cli", "-s", first.folder, "create", "/old", "data"))
+        self.fails(self.member(first, "add", spare_line(), "--own-host", "127.0.0.2"), "but not 127.0.0.2")
+
+        second = self.add(first, 2, "--own-host", line(first))
+        first.stop()
+        first.start()
+        second.start()
+        self.succeeds(self.member(second, "promote", "2"))
+        self.assertEqual(self.succeeds(zebu("cli", "-s", second.folder, "get", "/old")), "data\n")
+
+        first.kill()
+        wait_for("server 2 has no quorum", lambda: not self.listed(second)[2]["serving"])
+        self.assertEqual(self.listed(second)[1]["address"], line(first))
+        join = json.loads(self.succeeds(self.member(second, "add", "1", "--output", "-")))
+        self.assertIn(f"server.1={line(first)}:participant", join["members"])
+
 
 class HandMade(MemberTest):
     def test_client_ports_groups_and_weights_are_kept(self):

@@ -93,7 +93,7 @@ pub enum MemberError {
     WildcardHost(String),
     #[error(
         "{local} is a loopback address here, which {remote} can't reach; use a name that all members reach, or correct \
-         /etc/hosts"
+         /etc/hosts. If it is this server's own name, you can also set quorumListenOnAllIPs=true"
     )]
     Loopback { local: String, remote: String },
     #[error(

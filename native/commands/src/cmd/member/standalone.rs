@@ -8,6 +8,7 @@ use super::survey::Survey;
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::Write as _;
+use std::net::{IpAddr, UdpSocket};
 use std::path::PathBuf;
 use zebu_config_file::members::PREFIXES;
 use zebu_protocol::config::{Ensemble, Member};
@@ -46,7 +47,7 @@ pub async fn first_member(cfg: &ZooCfg, wanted: Option<&Address>, newcomer: &str
         line.host = if hosts::is_public(newcomer).await { hosts::machine_name()? } else { "127.0.0.1".into() };
     }
     check_own_host(cfg, &line.host).await.map_err(|error| MemberError::OwnHost(error.into()))?;
-    check_certificate(cfg, &line.host)?;
+    check_certificate(cfg, &line.host).await?;
 
     let id = if has_line { cfg.id } else { stored_id(cfg).unwrap_or(cfg.id) };
     let member = Member { kind: line.kind, address: line.to_string(), client: line.clients_text() };
@@ -59,11 +60,11 @@ async fn check_own_host(cfg: &ZooCfg, host: &str) -> Result<(), MemberError> {
         return Err(MemberError::WildcardHost(host.into()));
     }
     let addresses = hosts::resolve(host).await?;
-    let is_here = addresses.into_iter().any(|address| std::net::UdpSocket::bind((address, 0)).is_ok());
+    let is_here = addresses.into_iter().any(|address| UdpSocket::bind((address, 0)).is_ok());
     if is_here || cfg.quorum_listen_on_all_ips { Ok(()) } else { Err(MemberError::NotThisHost(host.into())) }
 }
 
-fn check_certificate(cfg: &ZooCfg, host: &str) -> Result<(), MemberError> {
+async fn check_certificate(cfg: &ZooCfg, host: &str) -> Result<(), MemberError> {
     let security = &cfg.quorum_security;
     let Some(tls) = &security.tls else { return Ok(()) };
     if !security.connects_with_tls || !tls.hosts.servers {
@@ -75,10 +76,17 @@ fn check_certificate(cfg: &ZooCfg, host: &str) -> Result<(), MemberError> {
         (Some(domain), Some((_, own_domain))) => domain.eq_ignore_ascii_case(own_domain),
         _ => name.eq_ignore_ascii_case(host),
     };
-    // An address may also be accepted by its name, and a certificate without names by its subject.
-    let may_be_looked_up = tls.hosts.reverse_dns && host.parse::<std::net::IpAddr>().is_ok();
-    if names.is_empty() || may_be_looked_up || names.iter().any(covers) {
+    // A certificate without names is judged by its subject.
+    if names.is_empty() || names.iter().any(covers) {
         return Ok(());
+    }
+    // The others may also accept an address by its name.
+    if tls.hosts.reverse_dns && host.parse::<IpAddr>().is_ok() {
+        for name in &names {
+            if hosts::are_same(name, host).await {
+                return Ok(());
+            }
+        }
     }
     Err(MemberError::CertificateLacksHost { host: host.into(), names: names.join(", ") })
 }
