@@ -3,7 +3,7 @@
 import sys
 import unittest
 
-from mixed import CONFIG, KINDS, MixedTest, become, kind_of
+from mixed import CONFIG, KINDS, MixedTest, become, kind_of, zebu
 
 from ensemble import wait_for
 from load import Load
@@ -127,6 +127,22 @@ class Reconfig(MixedTest):
             ensemble.all_serve()
             self.holds(server, text)
         self.same_trees()
+
+
+class MemberCommand(MixedTest):
+    def test_apaches_only_voter_gets_two_more_and_is_removed(self):
+        """The new quorum needs the observers, so they first become voters with the weight 0."""
+        ensemble = self.of("apache", "apache", "zebu", observers=2, standaloneEnabled="false", **SETTINGS)
+        login = ensemble.folder / "login"
+        login.write_text("digest:super:test\n")
+        route = ["-s", ",".join(server.address for server in ensemble.servers.values()), "--auth-file", login]
+
+        zebu("member", "promote", "2", "3", *route)
+        self.assertEqual([server.mode() for server in ensemble.servers.values()], ["leader", "follower", "follower"])
+        self.assertNotIn(b"weight", ensemble.client().get(CONFIG)[0])
+
+        zebu("member", "remove", "1", "3", *route)
+        wait_for("server 2 leads", lambda: ensemble[2].mode() == "leader")
 
 
 if __name__ == "__main__":
