@@ -27,7 +27,7 @@ def blocks(language, page="en"):
 def general(line):
     """Any server may be the leader."""
     return re.sub(
-        r"(?<=127\.0\.0\.1:)\d+|\d \(pid \d+\)|^\d(?= 127)|(?<=missing: server )\d", "N", " ".join(line.split())
+        r"(?<=127\.0\.0\.1:)\d+|\d \(pid \d+\)|(?<=\[server )\d|(?<=missing: server )\d", "N", " ".join(line.split())
     )
 
 

@@ -4,11 +4,12 @@ use super::row::{self, Row};
 use crate::client::roster::Roster;
 use crate::client::server_status::Latency;
 
+/// Scripts may count the columns, so new ones go to the end.
 const HEADER: [&str; 11] =
-    ["ID", "SERVER", "ROLE", "EPOCH", "ZXID", "LAG", "SESSIONS", "CONNECTIONS", "AVG/MAX MS", "ZNODES", "VERSION"];
+    ["SERVER", "ROLE", "EPOCH", "ZXID", "LAG", "SESSIONS", "CONNECTIONS", "AVG/MAX MS", "ZNODES", "VERSION", "ID"];
 
 /// The trouble of a server begins in this column, and goes across the others.
-const TROUBLE_COLUMN: usize = 2;
+const TROUBLE_COLUMN: usize = 1;
 
 /// The table, with a line break at its end.
 pub fn of(roster: &Roster) -> String {
@@ -33,10 +34,10 @@ pub fn of(roster: &Roster) -> String {
 
 fn cells(row: &Row<'_>, rows: &[Row<'_>]) -> Vec<String> {
     let (Some(status), Some(zxid)) = (row.serving(), row.zxid()) else {
-        return vec![or_dash(row.id), or_dash(row.place.as_ref()), row.trouble()];
+        let id = row.id.map(|id| format!(" [server {id}]")).unwrap_or_default();
+        return vec![or_dash(row.place.as_ref()), row.trouble() + &id];
     };
     vec![
-        or_dash(row.id),
         or_dash(row.place.as_ref()),
         status.role.to_string(),
         zxid.epoch().to_string(),
@@ -47,6 +48,7 @@ fn cells(row: &Row<'_>, rows: &[Row<'_>]) -> Vec<String> {
         format!("{:.1}/{}", status.latency.average, longest_ms(&status.latency)),
         status.znodes.to_string(),
         status.version.clone(),
+        or_dash(row.id),
     ]
 }
 

@@ -27,11 +27,11 @@ fn the_table_shows_lag_and_reasons() {
         server(Role::Observer, 0x1_0000_0009),
     ]);
     let expected = "\
-ID  SERVER  ROLE      EPOCH  ZXID         LAG  SESSIONS  CONNECTIONS  AVG/MAX MS  ZNODES  VERSION
--   zk:1    follower  2      0x200000003  2    2         1            0.4/12      5       3.8.0
--   zk:2    leader    2      0x200000005  0    2         1            0.4/12      5       3.8.0
--   zk:3    running, but without a quorum
--   zk:4    observer  1      0x100000009  -    2         1            0.4/12      5       3.8.0
+SERVER  ROLE      EPOCH  ZXID         LAG  SESSIONS  CONNECTIONS  AVG/MAX MS  ZNODES  VERSION  ID
+zk:1    follower  2      0x200000003  2    2         1            0.4/12      5       3.8.0    -
+zk:2    leader    2      0x200000005  0    2         1            0.4/12      5       3.8.0    -
+zk:3    running, but without a quorum
+zk:4    observer  1      0x100000009  -    2         1            0.4/12      5       3.8.0    -
 ";
     assert_eq!(table::of(&roster), expected);
     assert_eq!(summary::of(&roster, false), "servers serving clients: 3 of 4; the leader is zk:2\n");
