@@ -182,7 +182,7 @@ fn wrong_options_are_explained() {
 fn the_join_file_of_the_founders_needs_an_id_and_on_the_same_host_ports() {
     let root = tempfile::tempdir().expect("a directory");
     let (first, second) = (root.path().join("first"), root.path().join("second"));
-    init(&first, "-s 127.0.0.1:2888:3888,127.0.0.1:2889:3889 --id 1").expect("written");
+    init(&first, "-s 127.0.0.1:2888:3888,127.0.0.1:2889:3889,127.0.0.1:2890:3890 --id 1").expect("written");
     let file = first.join("ensemble.join");
 
     for (options, expected) in [("", "--id 2 for 127.0.0.1"), ("--id 7", "--id 2 for"), ("--id 2", "add --client-port")]

@@ -258,11 +258,15 @@ async fn refuse_second_machine(plan: &Plan, members: &Ensemble, survey: &Survey)
 }
 
 async fn edit_files(args: &Args, cfg: &ZooCfg, changer: &Changer<'_>) -> Result<Outcome, MemberError> {
-    let before = if cfg.standalone {
-        standalone::first_member(cfg, changer.flags.own_host.as_ref(), &args.address()?.host).await?
+    let (before, cfg) = if cfg.standalone {
+        let newcomer = &args.address()?.host;
+        let first = standalone::first_member(cfg, changer.flags.own_host.as_ref(), newcomer).await?;
+        let cfg = standalone::reachable(cfg, &first, newcomer).await;
+        (first, cfg)
     } else {
-        cfg.ensemble.clone()
+        (cfg.ensemble.clone(), cfg.clone())
     };
+    let cfg = &cfg;
     let plan = args.plan(&before, cfg, &[]).await?;
     if cfg.standalone && plan.kind != PlanKind::New {
         return Err(MemberError::SharedPort("this server".into()));

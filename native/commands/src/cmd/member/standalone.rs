@@ -10,7 +10,7 @@ use std::fs;
 use std::io::Write as _;
 use std::net::{IpAddr, UdpSocket};
 use std::path::PathBuf;
-use zebu_config_file::members::PREFIXES;
+use zebu_config_file::members::{PREFIXES, lines_of};
 use zebu_protocol::config::{Ensemble, Member};
 use zebu_protocol::id::ServerId;
 use zebu_server::config_file::{ConfigText, JavaArgs, MAX_ID, ZooCfg, read_text};
@@ -54,6 +54,17 @@ pub async fn first_member(cfg: &ZooCfg, wanted: Option<&Address>, newcomer: &str
     Ok(Ensemble::new(BTreeMap::from([(id, member)])))
 }
 
+/// The settings with which `newcomer` can reach the first member. Debian gives a machine's own name a loopback address.
+pub async fn reachable(cfg: &ZooCfg, first: &Ensemble, newcomer: &str) -> ZooCfg {
+    let mut cfg = cfg.clone();
+    for line in lines_of(first).values() {
+        if !hosts::is_localhost(&line.host) && !hosts::is_public(&line.host).await && hosts::is_public(newcomer).await {
+            cfg.quorum_listen_on_all_ips = true;
+        }
+    }
+    cfg
+}
+
 /// The server won't start unless it can listen on its own host.
 async fn check_own_host(cfg: &ZooCfg, host: &str) -> Result<(), MemberError> {
     if hosts::is_wildcard(host) {
@@ -93,7 +104,7 @@ async fn check_certificate(cfg: &ZooCfg, host: &str) -> Result<(), MemberError> 
 
 /// Writes `members` into the server's files.
 pub fn write_members(cfg: &ZooCfg, members: &Ensemble) -> Result<(), MemberError> {
-    let content = edited(&read(cfg)?, members);
+    let content = edited(&read(cfg)?, members, cfg.quorum_listen_on_all_ips);
     let own_id = members.voters().next().unwrap_or(cfg.id);
 
     // A standalone server ignores `myid`, so it can be written first. The new configuration can't be loaded without it.
@@ -124,13 +135,16 @@ fn replace_config(cfg: &ZooCfg, content: &[u8]) -> Result<(), MemberError> {
     Ok(files::write_whole(&file, content)?)
 }
 
-fn edited(content: &[u8], members: &Ensemble) -> Vec<u8> {
+fn edited(content: &[u8], members: &Ensemble, listens_on_all: bool) -> Vec<u8> {
     let mut text = ConfigText::new(content);
     text.remove_where(lists_members);
     for (key, value) in LIMITS {
         if text.get(key).is_none() {
             text.set(key, value);
         }
+    }
+    if listens_on_all {
+        text.set("quorumListenOnAllIPs", "true");
     }
     text.set("reconfigEnabled", "true");
     text.set("standaloneEnabled", "false");
