@@ -228,7 +228,12 @@ class Guide(unittest.TestCase):
         self.stop_application()
         self.expect(THREE)
 
+    def name_as_on_debian(self, host):
+        self.on(host, f"sed -i '/ {host}$/s/^[^ ]*/127.0.1.1/' /etc/hosts; getent hosts {host} | grep 127.0.1.1")
+
     def test_a_standalone_server_grows_to_three(self):
+        for host in THREE:
+            self.name_as_on_debian(host)
         self.follow("Debian and Ubuntu")
         self.start_application(["zk1"])
         self.follow("Grow from one server to three")
