@@ -360,6 +360,17 @@ class Guide(unittest.TestCase):
         self.follow("Most disks are lost")
         self.expect(THREE)
 
+    def test_the_first_join_file_founds_no_second_ensemble(self):
+        self.begin()
+        self.stop_application()
+        self.on("zk1", "systemctl stop zebu")
+        for host in THREE[1:]:
+            self.hosts.install(host)
+            self.on(host, f"ssh zk1 cat /etc/zebu/ensemble.join | zebu init /etc/zebu --join - --id {host[2:]}")
+            self.on(host, "systemctl start zebu")
+        self.assertEqual(self.hosts.attempt("zk2", "zebu status --wait=8")[0], 1)
+        self.assertEqual(self.hosts.attempt("zk2", "zebu status")[0], 1)
+
     def test_a_deleteall_is_undone(self):
         self.begin()
         self.on("zk1", "zebu cli create /app; zebu cli create /app/config needed")

@@ -32,6 +32,8 @@ const ADDRESS_KEYS: [&str; 4] =
 pub struct JoinFile {
     /// The server that it is for. `None` if it is for all founders of a new ensemble.
     pub id: Option<ServerId>,
+    /// Whether the ensemble has had no leader yet, so that there is no data to copy.
+    pub is_new: bool,
     /// The `server.N` lines, with groups and weights. Empty for a standalone server.
     pub members: String,
     /// A `zoo.cfg` without members. Its keys name the files below without a directory.
@@ -61,6 +63,7 @@ pub enum JoinFileError {
 struct Stored {
     zebu_join_file: u32,
     id: Option<ServerId>,
+    is_new: bool,
     members: String,
     settings: String,
     /// In Base64.
@@ -75,7 +78,8 @@ impl JoinFile {
     pub fn for_member(cfg: &ZooCfg, members: &Ensemble, id: ServerId) -> Result<JoinFile, JoinFileError> {
         let newcomer = members.member(id).and_then(ServerLine::of).ok_or(JoinFileError::NoMember(id))?;
         let settings = ConfigText::new(&read(&cfg.file)?);
-        let mut join = JoinFile { id: Some(id), members: members.lines(), settings, files: BTreeMap::new() };
+        let mut join =
+            JoinFile { id: Some(id), is_new: false, members: members.lines(), settings, files: BTreeMap::new() };
 
         join.remove_own_settings(cfg, &newcomer.host);
         join.make_member(cfg);
@@ -169,6 +173,7 @@ impl JoinFile {
         let stored = Stored {
             zebu_join_file: VERSION,
             id: self.id,
+            is_new: self.is_new,
             members: self.members.clone(),
             settings: String::from_utf8_lossy(&self.settings.to_bytes()).into_owned(),
             files: self.files.iter().map(|(name, content)| (name.clone(), Base64::encode_string(content))).collect(),
@@ -201,7 +206,7 @@ impl JoinFile {
             };
         }
         let settings = ConfigText::new(stored.settings.as_bytes());
-        Ok(JoinFile { id: stored.id, members: stored.members, settings, files })
+        Ok(JoinFile { id: stored.id, is_new: stored.is_new, members: stored.members, settings, files })
     }
 }
 

@@ -1,11 +1,9 @@
 //! The names of the files that `zebu init` writes into the directory of a server.
 
 pub use crate::client::route::OPERATOR_LOGIN;
+pub use zebu_server::config_file::join_file::NAME as JOIN_FILE;
 
 pub const CONFIG: &str = "zoo.cfg";
-
-/// The join file for the other servers of a new ensemble.
-pub const JOIN_FILE: &str = "ensemble.join";
 
 pub const SESSION_SECRET: &str = "session-secret";
 

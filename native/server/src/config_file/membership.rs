@@ -6,13 +6,13 @@ use super::edit::logical_lines;
 use super::error::ConfigError;
 use super::keys::{Keys, one_host};
 use super::members::ServerLine;
-use super::{properties, text};
+use super::{join_file, properties, text};
 use crate::support::files::{self, FileError};
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
-use tracing::info;
+use tracing::{info, warn};
 use zebu_config_file::dynamic::{self, with_sum};
 use zebu_config_file::members::{PREFIXES, lines_of};
 use zebu_config_file::text::normalize;
@@ -164,6 +164,10 @@ impl MembershipFiles {
             }
         }
         if held_members {
+            // The members matter more than this file, which the operator may have given to another user.
+            if let Err(error) = join_file::end_founding(&self.zoo_cfg) {
+                warn!("{error}; delete that file, since servers that are set up from it could found a second ensemble");
+            }
             files::write_whole_like(&beside(&self.zoo_cfg, ".bak"), &self.zoo_cfg, &original)?;
             on_progress();
         }

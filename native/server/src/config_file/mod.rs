@@ -14,6 +14,7 @@ mod identity;
 mod jaas;
 mod java;
 mod jmx;
+pub mod join_file;
 mod kerberos;
 mod keys;
 mod limits;

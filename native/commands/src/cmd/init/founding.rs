@@ -25,7 +25,8 @@ pub fn join_file(args: &Args) -> Result<JoinFile, InitError> {
     let servers = servers(&args.servers)?;
     check_id(args, servers.len())?;
 
-    let mut join = JoinFile { id: None, members: lines(&servers), settings: settings(args), files: BTreeMap::new() };
+    let mut join =
+        JoinFile { id: None, is_new: true, members: lines(&servers), settings: settings(args), files: BTreeMap::new() };
     add_operator(&mut join)?;
     add_session_secret(&mut join, args)?;
     if args.secure {

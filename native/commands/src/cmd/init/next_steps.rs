@@ -47,6 +47,13 @@ fn remarks(plan: &Plan, place: &Place) -> Vec<String> {
     if place.has_data {
         lines.push(format!("The server keeps the data in {}.", place.data_dir.display()));
     }
+    if !plan.is_founder() && plan.setup.id.is_none() {
+        lines.push(
+            "The ensemble has had a leader, so this server copies the data from it. The settings are those of its first \
+             day; `zebu member add` writes a join file with the present ones."
+                .into(),
+        );
+    }
     if plan.is_founder() && !plan.setup.has_tls() {
         let secret =
             if plan.setup.settings.get("sessionSecretFile").is_none() { " It has no session secret." } else { "" };

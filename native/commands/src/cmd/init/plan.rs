@@ -90,7 +90,7 @@ impl Plan {
 
     /// Whether it is among the first servers, which have nobody to copy data from.
     pub fn is_founder(&self) -> bool {
-        self.setup.id.is_none()
+        self.setup.is_new
     }
 
     /// The content of `zoo.cfg` for these directories.
