@@ -302,6 +302,20 @@ class Guide(unittest.TestCase):
         for name in ("operator.login", "ensemble.join", "ca.key", "server.pem", "jaas.conf", "session-secret"):
             self.assertEqual(self.on("zk1", f"stat -c %a /etc/zebu/{name}").strip(), "600", name)
 
+    def test_clients_keep_their_certificates_after_a_restore_on_new_machines(self):
+        self.begin_secure()
+        self.stop_application()
+        self.follow("Make a backup")
+        self.on("client", "scp zk1:monday.snapshot .; scp -r zk2:/etc/zebu saved-zebu")
+        for host in THREE:
+            self.hosts.install(host)
+        self.on("zk1", "scp -r client:monday.snapshot client:saved-zebu .")
+
+        self.follow("On new machines")
+        self.follow("Restore stopped servers")
+        self.expect(THREE)
+        self.on("zk3", "ssh client cat saved-zebu/operator.login | cmp - /etc/zebu/operator.login")
+
     def test_certificates_of_another_authority(self):
         (self.folder / "company").mkdir()
         company = Authority(self.folder / "company", "company")

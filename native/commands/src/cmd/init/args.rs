@@ -27,6 +27,10 @@ pub struct Args {
     /// With --secure: trust the authorities in this file (PEM) instead of making one. Each server then needs --cert.
     #[arg(long, value_name = "FILE", requires_all = ["secure", "cert"])]
     pub(super) ca: Option<PathBuf>,
+    /// Take the authority, the operator's login and the session secret from this copy of a server's directory instead of
+    /// making new ones. Clients then keep their certificates, as after a restore onto new machines.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["join", "ca"])]
+    pub(super) secrets_from: Option<PathBuf>,
     /// Port for clients. [default: 2181, or that of the join file]
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
     pub(super) client_port: Option<u16>,

@@ -47,6 +47,10 @@ pub enum InitError {
     SecondAuthority(usize),
     #[error("--session-secret-file {}: {}", .0.display(), .1)]
     SessionSecret(PathBuf, SecretFileError),
+    #[error("{} has no login like digest:operator:PASSWORD; move it away to get a new one", .0.display())]
+    OldLogin(PathBuf),
+    #[error("the directory of --secrets-from is that of a secure server; add --secure")]
+    WasSecure,
     #[error("--join {}: {}", .0.display(), .1)]
     JoinFile(PathBuf, JoinFileError),
     #[error("--join {}: it is far too large for a join file; get one with `zebu member add`", .0.display())]

@@ -7,10 +7,10 @@ use crate::setup::names;
 use base64ct::{Base64UrlUnpadded, Encoding as _};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use zebu_protocol::auth::digest;
 use zebu_protocol::config::{DigestAlgorithm, MemberKind};
-use zebu_server::config_file::{ConfigText, MAX_ID, ServerLine, SessionSecrets, Store};
+use zebu_server::config_file::{ConfigText, MAX_ID, ServerLine, SessionSecrets, Store, read_text};
 use zebu_server::support::entropy;
 use zebu_server::support::files::FileError;
 use zebu_server::tls::{Authority, inspect};
@@ -24,10 +24,13 @@ const OPERATOR: &str = "operator";
 pub fn join_file(args: &Args) -> Result<JoinFile, InitError> {
     let servers = servers(&args.servers)?;
     check_id(args, servers.len())?;
+    if !args.secure && old_secret(args, names::AUTHORITY).is_some() {
+        return Err(InitError::WasSecure);
+    }
 
     let mut join =
         JoinFile { id: None, is_new: true, members: lines(&servers), settings: settings(args), files: BTreeMap::new() };
-    add_operator(&mut join)?;
+    add_operator(&mut join, args)?;
     add_session_secret(&mut join, args)?;
     if args.secure {
         add_authority(&mut join, args)?;
@@ -101,15 +104,40 @@ fn password() -> Result<String, InitError> {
     Ok(Base64UrlUnpadded::encode_string(&bytes))
 }
 
-fn add_operator(join: &mut JoinFile) -> Result<(), InitError> {
-    let login = format!("{OPERATOR}:{}", password()?);
+fn add_operator(join: &mut JoinFile, args: &Args) -> Result<(), InitError> {
+    let login = match old_login_file(args) {
+        Some(file) => {
+            let text = read_text(&file).map_err(FileError::new("can't read", &file))?;
+            match text.trim().strip_prefix("digest:") {
+                Some(login) if login.contains(':') => login.to_string(),
+                _ => return Err(InitError::OldLogin(file)),
+            }
+        }
+        None => format!("{OPERATOR}:{}", password()?),
+    };
     join.settings.set("DigestAuthenticationProvider.superDigest", &digest::id_of(DigestAlgorithm::Sha1, &login));
     join.files.insert(names::OPERATOR_LOGIN.into(), format!("digest:{login}\n").into());
     Ok(())
 }
 
+/// The login that stays, since other machines may have a copy of it.
+fn old_login_file(args: &Args) -> Option<PathBuf> {
+    if let Some(dir) = &args.secrets_from {
+        return Some(dir.join(names::OPERATOR_LOGIN));
+    }
+    let file = args.dir.join(names::OPERATOR_LOGIN);
+    if file.exists() && !args.replace { Some(file) } else { None }
+}
+
+/// A file of --secrets-from, if that has it.
+fn old_secret(args: &Args, name: &str) -> Option<PathBuf> {
+    let file = args.secrets_from.as_ref()?.join(name);
+    if file.exists() { Some(file) } else { None }
+}
+
 fn add_session_secret(join: &mut JoinFile, args: &Args) -> Result<(), InitError> {
-    let content = if let Some(file) = &args.session_secret_file {
+    let old = old_secret(args, names::SESSION_SECRET);
+    let content = if let Some(file) = args.session_secret_file.as_ref().or(old.as_ref()) {
         SessionSecrets::load(file).map_err(|why| InitError::SessionSecret(file.clone(), why))?;
         read(file)?
     } else if args.new_session_secret || args.secure {
@@ -124,7 +152,11 @@ fn add_session_secret(join: &mut JoinFile, args: &Args) -> Result<(), InitError>
 }
 
 fn add_authority(join: &mut JoinFile, args: &Args) -> Result<(), InitError> {
-    if let Some(file) = &args.ca {
+    if let Some(key) = old_secret(args, names::AUTHORITY_KEY) {
+        join.files.insert(names::AUTHORITY_KEY.into(), read(&key)?);
+    }
+    let old = args.secrets_from.as_ref().map(|dir| dir.join(names::AUTHORITY));
+    if let Some(file) = args.ca.as_ref().or(old.as_ref()) {
         inspect::trusted_certificates(&Store::without_password(file))?;
         join.files.insert(names::AUTHORITY.into(), read(file)?);
         return Ok(());

@@ -7,6 +7,7 @@ use super::error::InitError;
 use super::place::{Before, Place, UNFINISHED};
 use super::plan::Plan;
 use crate::setup::files::{Readers, write};
+use crate::setup::join_file::JoinFile;
 use crate::setup::names;
 use jiff::Timestamp;
 use std::fs;
@@ -37,8 +38,10 @@ pub fn install(plan: &Plan, place: &Place) -> Result<Vec<String>, InitError> {
     let new_files = new_files(plan, place);
     // The operator may have put a file where it belongs, such as the authority's certificate.
     let is_in_the_way = |file: &&NewFile| fs::read(&file.path).map_or(file.path.exists(), |old| old != file.content);
+    // The join file only repeats the others.
+    let is_replaceable = |file: &&NewFile| file.path.ends_with(names::JOIN_FILE) && is_join_file(&file.path);
     if place.before != Before::Unwanted
-        && let Some(old) = new_files.iter().find(is_in_the_way)
+        && let Some(old) = new_files.iter().filter(|file| !is_replaceable(file)).find(is_in_the_way)
     {
         return Err(InitError::Exists(old.path.clone()));
     }
@@ -62,6 +65,10 @@ pub fn install(plan: &Plan, place: &Place) -> Result<Vec<String>, InitError> {
     files::rename(&unfinished, &config)?;
     lines.push(format!("wrote {}", config.display()));
     Ok(lines)
+}
+
+fn is_join_file(path: &Path) -> bool {
+    fs::read_to_string(path).is_ok_and(|text| JoinFile::parse(&text).is_ok())
 }
 
 /// All files except `zoo.cfg`.

@@ -106,16 +106,27 @@ fn a_server_that_joins_a_running_ensemble_is_not_marked_as_new() {
 
 #[test]
 fn existing_files_stay() {
-    for name in ["zoo.cfg", "operator.login", "data/myid"] {
+    for name in ["zoo.cfg", "operator.login", "ensemble.join"] {
         let dir = tempfile::tempdir().expect("a directory");
         fs::create_dir(dir.path().join("data")).expect("created");
         fs::write(dir.path().join(name), "mine").expect("written");
         let before = contents(dir.path());
 
         let error = init(dir.path(), &format!("{THREE} --id 1")).expect_err("refused");
-        assert!(error.contains("already exists"), "{error}");
+        assert!(error.contains(&dir.path().join(name).display().to_string()), "{error}");
         assert_eq!(contents(dir.path()), before);
     }
+}
+
+#[test]
+fn a_configuration_is_written_again_with_the_same_login() {
+    let dir = tempfile::tempdir().expect("a directory");
+    init(dir.path(), &format!("{THREE} --id 1")).expect("written");
+    let before = contents(dir.path());
+
+    fs::remove_file(dir.path().join("zoo.cfg")).expect("removed");
+    init(dir.path(), &format!("{THREE} --id 1")).expect("written again");
+    assert_eq!(contents(dir.path()), before);
 }
 
 #[test]
