@@ -208,6 +208,8 @@ class CompanyAuthority(SecureServers):
 
     def test_certificates_that_would_fail_are_refused(self):
         good, _ = self.issue("good")
+        for wrong in (Authority(self.folder, "Wrong").path, self.issue("leaf")[0]):
+            self.assertIn("not signed by an authority", self.refusal(*self.init(1, "--ca", wrong, "--cert", good)))
         self.zebu(*self.init(1, "--ca", self.company.path, "--cert", good))
         self.assertIn("add --cert", self.refusal(*self.init(2)))
         self.assertIn("give it with --cert", self.refusal("cert", "renew", "-s", self.dir(1)))

@@ -128,9 +128,14 @@ impl Plan {
         if let Some(cert) = &args.certificate.cert {
             trial = trial.renamed(&copy.path().join(names::KEY_STORE), cert);
         }
-        let Trial { errors, warnings } = trial.renamed(copy.path(), dir);
+        let Trial { mut errors, warnings } = trial.renamed(copy.path(), dir);
 
-        self.warnings.extend(warnings);
+        // With --secure, all servers get the same trust store, so a doubt is a fault.
+        if args.secure {
+            errors.extend(warnings);
+        } else {
+            self.warnings.extend(warnings);
+        }
         if errors.is_empty() { Ok(()) } else { Err(InitError::Unusable(errors)) }
     }
 
