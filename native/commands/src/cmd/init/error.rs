@@ -79,7 +79,7 @@ pub enum InitError {
     Unusable(Vec<String>),
     #[error("can't make a secret: {0}")]
     Random(String),
-    #[error("can't find out the name of this host ({0}); give it with --host-name")]
+    #[error("can't find out the name of this host ({0}); give it as --servers NAME --id 1")]
     HostName(io::Error),
     #[error("{error}{}", if .0.is_denied() { "; run this as root, or choose another directory" } else { "" }, error = .0)]
     File(#[from] FileError),

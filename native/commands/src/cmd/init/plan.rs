@@ -65,7 +65,7 @@ impl Plan {
 
         let key_store = match flags.own_key_store()? {
             Some(key_store) => key_store,
-            None => flags.issue(&self.authority()?, self.host_names(args)?, DAYS)?,
+            None => flags.issue(&self.authority()?, self.host_names()?, DAYS)?,
         };
         self.setup.files.insert(names::KEY_STORE.into(), key_store.into());
         Ok(())
@@ -80,11 +80,10 @@ impl Plan {
     }
 
     /// The names that its certificate needs in any case.
-    fn host_names(&self, args: &Args) -> Result<Vec<String>, InitError> {
+    fn host_names(&self) -> Result<Vec<String>, InitError> {
         match &self.own {
             Some(own) => Ok(vec![own.line.host.clone()]),
-            None if args.certificate.host_name.is_empty() => Ok(vec![usage::host_name().map_err(InitError::HostName)?]),
-            None => Ok(Vec::new()),
+            None => Ok(vec![usage::host_name().map_err(InitError::HostName)?]),
         }
     }
 

@@ -88,6 +88,18 @@ fn the_founders_share_all_secrets_except_their_keys() {
     }
 }
 
+#[cfg(feature = "tls")]
+#[test]
+fn more_names_leave_the_name_of_a_standalone_host_in_its_certificate() {
+    let dir = tempfile::tempdir().expect("a directory");
+    init(dir.path(), "--secure --host-name zk.example.com").expect("written");
+
+    let store = zebu_server::config_file::Store::without_password(&dir.path().join("server.pem"));
+    let hosts = zebu_server::tls::inspect::own_certificate(&store).expect("valid").hosts;
+    let own = zebu_server::platform::usage::host_name().expect("known").to_ascii_lowercase();
+    assert!(hosts.contains(&own) && hosts.contains(&"zk.example.com".into()), "{hosts:?}");
+}
+
 #[test]
 fn a_server_that_joins_a_running_ensemble_is_not_marked_as_new() {
     let root = tempfile::tempdir().expect("a directory");
