@@ -91,9 +91,11 @@ fn addresses(host: &str) -> Vec<IpAddr> {
 /// Puts this server's ports into the settings, and checks that it can open them all.
 pub fn set_ports(settings: &mut ConfigText, args: &Args, own: Option<&OwnMember>) -> Result<(), InitError> {
     let listed = own.and_then(|own| own.line.client.as_ref().or(own.line.secure.as_ref())).map(|(_, port)| *port);
+    let has_admin_port = settings.get("admin.enableServer") != Some("false");
+    let lacks_port = args.client_port.or(listed).is_none() || (has_admin_port && args.admin_port.is_none());
     if let Some(neighbour) = own.and_then(OwnMember::neighbour)
         && args.join.is_some()
-        && args.client_port.or(listed).is_none()
+        && lacks_port
     {
         return Err(InitError::NeedsPorts(neighbour.0));
     }

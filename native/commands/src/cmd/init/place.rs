@@ -83,12 +83,13 @@ impl Place {
 }
 
 fn old_config(dir: &Path, replace: bool) -> Result<(Before, Option<ConfigText>), InitError> {
+    let file = dir.join(names::CONFIG);
+    let old = read(&file)?;
     if let Some(unfinished) = read(&dir.join(UNFINISHED))? {
         return Ok((Before::Unwanted, Some(unfinished)));
     }
 
-    let file = dir.join(names::CONFIG);
-    match read(&file)? {
+    match old {
         old if replace => Ok((Before::Unwanted, old)),
         None => Ok((Before::Nothing, None)),
         Some(old) if old.entries().eq(SAMPLE) => Ok((Before::Sample, Some(old))),

@@ -208,8 +208,12 @@ fn the_join_file_of_the_founders_needs_an_id_and_on_the_same_host_ports() {
     init(&first, "-s 127.0.0.1:2888:3888,127.0.0.1:2889:3889,127.0.0.1:2890:3890 --id 1").expect("written");
     let file = first.join("ensemble.join");
 
-    for (options, expected) in [("", "--id 2 for 127.0.0.1"), ("--id 7", "--id 2 for"), ("--id 2", "add --client-port")]
-    {
+    for (options, expected) in [
+        ("", "--id 2 for 127.0.0.1"),
+        ("--id 7", "--id 2 for"),
+        ("--id 2", "add --client-port"),
+        ("--id 2 --client-port 2182", "--admin-port"),
+    ] {
         assert!(join(&second, &file, options).expect_err(options).contains(expected), "{options}");
     }
     join(&second, &file, "--id 2 --client-port 2182 --admin-port 8082").expect("written");
