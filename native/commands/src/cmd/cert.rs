@@ -1,6 +1,6 @@
 //! `zebu cert`: shows, renews and issues certificates. It works on the files of one server, which may be running.
 
-use crate::client::route::DEFAULT_DIR;
+use crate::client::route::{DEFAULT_DIR, RouteError, Target, default_target};
 use crate::output::{say, say_error};
 use crate::setup::certificates::{CertificateFlags, DAYS, Trial};
 use crate::setup::files::{self, Readers};
@@ -98,6 +98,8 @@ enum CertError {
     #[error(transparent)]
     File(#[from] FileError),
     #[error(transparent)]
+    Route(#[from] RouteError),
+    #[error(transparent)]
     Tls(#[from] TlsError),
 }
 
@@ -113,7 +115,7 @@ pub fn run(args: &Args) -> ExitCode {
 }
 
 fn execute(args: &Args) -> Result<(), CertError> {
-    let mut cfg = ZooCfg::review(&config_path(args), &JavaArgs::default())?.result?;
+    let mut cfg = ZooCfg::review(&config_path(args)?, &JavaArgs::default())?.result?;
     if ports(&mut cfg).is_empty() {
         return Err(CertError::NoTls(cfg.file));
     }
@@ -124,9 +126,15 @@ fn execute(args: &Args) -> Result<(), CertError> {
     }
 }
 
-fn config_path(args: &Args) -> PathBuf {
-    let given = args.config.clone().or_else(|| std::env::var_os("ZEBU_SERVER").map(PathBuf::from));
-    given.filter(|path| !path.as_os_str().is_empty()).unwrap_or_else(|| DEFAULT_DIR.into())
+fn config_path(args: &Args) -> Result<PathBuf, CertError> {
+    if let Some(path) = &args.config {
+        return Ok(path.clone());
+    }
+    match default_target()? {
+        Some(Target::Config(path)) => Ok(path),
+        // Addresses are for the commands that talk to servers.
+        Some(Target::Addresses(_)) | None => Ok(DEFAULT_DIR.into()),
+    }
 }
 
 /// The settings of each port with TLS.
