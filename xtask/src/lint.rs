@@ -40,7 +40,7 @@ pub fn references(_: &ProgressLine) -> Result<Outcome> {
     Ok(Outcome { count: Count::check(problems.is_empty()), output })
 }
 
-/// Checks Python and JavaScript files. `ruff.toml` and `biome.json` list older files that are exempt.
+/// Checks Python, JavaScript and shell files. `ruff.toml` and `biome.json` list older files that are exempt.
 ///
 /// # Errors
 /// A linter can't be installed or started.
@@ -53,7 +53,25 @@ pub fn scripts(progress: &ProgressLine) -> Result<Outcome> {
     let mut biome = Command::new(tools.join("node_modules/.bin/biome"));
     biome.current_dir(root()).args(["lint", "--error-on-warnings", "--no-errors-on-unmatched"]);
     outcome.add(Outcome::check(run::capture(&mut biome, progress, COMMAND_TIMEOUT)?));
+
+    let mut shellcheck = Command::new(setup::shellcheck(progress)?);
+    shellcheck.current_dir(root()).args(["--severity=warning", "--format=gcc"]).args(shell_scripts()?);
+    outcome.add(Outcome::check(run::capture(&mut shellcheck, progress, COMMAND_TIMEOUT)?));
     Ok(outcome)
+}
+
+/// Most of them have no extension, so their first line decides.
+fn shell_scripts() -> Result<Vec<String>> {
+    setup::git_clone()?;
+    let mut scripts = Vec::new();
+    for file in workspace::files()? {
+        let content = fs::read(root().join(&file))?;
+        let first_line = content.split(|byte| *byte == b'\n').next().unwrap_or_default();
+        if first_line.starts_with(b"#!") && first_line.ends_with(b"sh") {
+            scripts.push(file);
+        }
+    }
+    Ok(scripts)
 }
 
 /// Checks the types of Python and JavaScript files, except for tests and the files that are exempt from lints.

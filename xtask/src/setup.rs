@@ -264,10 +264,24 @@ pub fn apache_3_9(progress: &ProgressLine) -> Result<String> {
 /// # Errors
 /// It is not on the PATH and can't be downloaded.
 pub fn promtool(progress: &ProgressLine) -> Result<PathBuf> {
-    let home = target().join("test-tools/promtool");
-    let program = on_path("promtool").unwrap_or_else(|| home.join("usr/bin/promtool"));
+    // Before Debian 13 it was a part of the server's package.
+    unpacked_program("promtool", Some("prometheus"), progress)
+}
+
+/// The linter for shell scripts.
+///
+/// # Errors
+/// It is not on the PATH and can't be downloaded.
+pub fn shellcheck(progress: &ProgressLine) -> Result<PathBuf> {
+    unpacked_program("shellcheck", None, progress)
+}
+
+/// A program on the PATH, or else from Debian's package of the same name or of `older_package`.
+fn unpacked_program(name: &str, older_package: Option<&str>, progress: &ProgressLine) -> Result<PathBuf> {
+    let home = target().join("test-tools").join(name);
+    let program = on_path(name).unwrap_or_else(|| home.join("usr/bin").join(name));
     if !program.is_file() {
-        progress.show("apt-get download promtool");
+        progress.show(&format!("apt-get download {name}"));
         let _turn = APT.lock();
         // A new machine has no lists of packages.
         if on_path("apt-get").is_some() && is_root() {
@@ -275,10 +289,9 @@ pub fn promtool(progress: &ProgressLine) -> Result<PathBuf> {
         }
 
         let get = |package| download(Command::new("apt-get").args(["download", package]), &home, progress);
-        // Before Debian 13 it was a part of the server's package.
-        let package = get("promtool").or_else(|_| get("prometheus"));
+        let package = get(name).or_else(|error| older_package.map_or(Err(error), get));
         let advice = "put it on the PATH, or run `apt-get update` as root";
-        let package = package.map_err(|error| Unavailable(format!("missing: promtool; {advice} ({error:#})")))?;
+        let package = package.map_err(|error| Unavailable(format!("missing: {name}; {advice} ({error:#})")))?;
         let mut unpack = Command::new("dpkg-deb");
         run::require_success(unpack.arg("--extract").arg(package).arg(&home), progress, COMMAND_TIMEOUT)?;
     }

@@ -118,7 +118,7 @@ fn a_server_that_joins_a_running_ensemble_is_not_marked_as_new() {
 
 #[test]
 fn existing_files_stay() {
-    for name in ["zoo.cfg", "operator.login", "ensemble.join"] {
+    for name in ["zoo.cfg", "operator.login", "ensemble.join", "data/myid"] {
         let dir = tempfile::tempdir().expect("a directory");
         fs::create_dir(dir.path().join("data")).expect("created");
         fs::write(dir.path().join(name), "mine").expect("written");
