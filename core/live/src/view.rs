@@ -24,8 +24,11 @@ pub struct View {
     pub members: String,
     /// `None` unless it serves clients, and has a leader.
     pub leadership: Option<Leadership>,
-    /// If it leads: the servers that are in sync with it. `None` also if it is too busy to tell.
+    /// If it leads: the servers that are in sync with it, and not silent. `None` also if it is too busy to tell.
     pub learners: Option<BTreeSet<ServerId>>,
+    /// Its leader or its learners, if they have sent nothing for about a tick. It only gives them up after `syncLimit`.
+    #[serde(default)]
+    pub silent: BTreeSet<ServerId>,
     /// The servers with which it has an election connection.
     pub connected: BTreeSet<ServerId>,
     /// The servers to which its last attempt to connect has failed.

@@ -2,6 +2,7 @@
 
 import json
 import os
+import signal
 import subprocess
 import time
 
@@ -77,7 +78,25 @@ class Members(StatusTest):
         code, output = zebu_result("status", leader.address, "--timeout=20000")
         self.assertLess(time.monotonic() - began, 10)
         self.assertEqual(code, 0)
-        self.assertIn("can't be asked from here (no answer in time), but it is in sync with the leader", output)
+        self.assertIn("servers serving clients: 2 of 3", output)
+
+    def test_frozen_members_do_not_serve_long_before_they_are_given_up(self):
+        leader, followers = self.prepare(syncLimit=3000).start().leader(), self.ensemble.followers()
+        for frozen, asked in ([followers[0]], leader), (followers, leader), ([leader], followers[0]):
+            self.assertEqual(zebu("status", asked.address, "--wait").returncode, 0)
+            for server in frozen:
+                server.pause()
+
+            code, output = zebu_result("status", asked.address, "--all", "--timeout=1000")
+            self.assertNotEqual(code, 0, output)
+            self.assertNotRegex(output, "3 of 3|survives")
+            # This also shows a host that has lost its power, and accepts no connection.
+            ids = sorted(server.id for server in frozen)
+            wait_for("they are silent", lambda a=asked, ids=ids: json.loads(a.four_letters("srvr+"))["silent"] == ids)
+            self.assertEqual([id for id, state in states(asked.address).items() if state != "present"], ids)
+
+            for server in frozen:
+                server.process.send_signal(signal.SIGCONT)
 
     def test_a_member_whose_client_port_is_out_of_reach_is_not_missing(self):
         self.prepare()

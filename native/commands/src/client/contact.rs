@@ -91,7 +91,13 @@ impl Contact {
             Err(StatusError::NotServing | StatusError::SteppedAside(_)) => 3,
             Err(StatusError::NotAllowed) => 2,
             Err(StatusError::Connect(error)) if is_refusal(error) => 0,
-            Err(StatusError::Connect(_) | StatusError::Timeout | StatusError::NoAnswer | StatusError::Unexpected) => 1,
+            Err(
+                StatusError::Connect(_)
+                | StatusError::Timeout
+                | StatusError::Stalled
+                | StatusError::NoAnswer
+                | StatusError::Unexpected,
+            ) => 1,
         };
         // Of two equal answers, the last counts.
         second.into_iter().chain(first).max_by_key(worth)

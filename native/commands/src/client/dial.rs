@@ -40,6 +40,15 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 /// # Errors
 /// No address accepts a connection. Contains the reason of the last one.
 pub async fn dial(host: HostPort, tls: Option<ClientTls>) -> Result<Box<dyn Stream>, ConnectError> {
+    dial_and_tell(host, tls, &mut false).await
+}
+
+/// Like [`dial`]. It sets `is_accepted` before the TLS handshake, for a caller that may stop waiting.
+pub async fn dial_and_tell(
+    host: HostPort,
+    tls: Option<ClientTls>,
+    is_accepted: &mut bool,
+) -> Result<Box<dyn Stream>, ConnectError> {
     let unknown = |error: io::Error| ConnectError::Unreachable(format!("unknown host ({error})"));
     let addresses = tokio::net::lookup_host((host.host.as_str(), host.port)).await.map_err(unknown)?;
     let mut attempts = Attempts { waiting: addresses.collect(), running: JoinSet::new() };
@@ -48,6 +57,7 @@ pub async fn dial(host: HostPort, tls: Option<ClientTls>) -> Result<Box<dyn Stre
     while let Some(attempt) = attempts.next().await {
         match attempt {
             Ok(stream) => {
+                *is_accepted = true;
                 stream.set_nodelay(true).map_err(|error| ConnectError::Broken(error.to_string()))?;
                 let Some(tls) = &tls else { return Ok(Box::new(stream)) };
                 match tls.connect(&host.host, stream).await {
@@ -141,7 +151,12 @@ pub async fn probe(host: HostPort, tls: Option<ClientTls>) -> (HostPort, bool) {
 /// # Errors
 /// The server can't be reached, or the connection breaks before a response.
 pub async fn four_letter_word(host: HostPort, tls: Option<ClientTls>, word: &str) -> Result<String, ConnectError> {
-    ask_word(host, tls, word, MAX_WORD_RESPONSE).await
+    word_on(dial(host, tls).await?, word).await
+}
+
+/// Like [`four_letter_word`], on a new connection that the caller has opened.
+pub async fn word_on(stream: Box<dyn Stream>, word: &str) -> Result<String, ConnectError> {
+    ask_word(stream, word, MAX_WORD_RESPONSE).await
 }
 
 /// Like [`four_letter_word`], for a long list that is of no use unless it is whole.
@@ -149,7 +164,7 @@ pub async fn four_letter_word(host: HostPort, tls: Option<ClientTls>, word: &str
 /// # Errors
 /// Also if the response is too long.
 pub async fn long_four_letter_word(host: HostPort, tls: Option<ClientTls>, word: &str) -> Result<String, ConnectError> {
-    let response = ask_word(host, tls, word, MAX_LONG_RESPONSE).await?;
+    let response = ask_word(dial(host, tls).await?, word, MAX_LONG_RESPONSE).await?;
     if response.len() as u64 >= MAX_LONG_RESPONSE {
         return Err(ConnectError::Broken(format!(
             "the response to {word} is longer than {} MiB",
@@ -159,8 +174,7 @@ pub async fn long_four_letter_word(host: HostPort, tls: Option<ClientTls>, word:
     Ok(response)
 }
 
-async fn ask_word(host: HostPort, tls: Option<ClientTls>, word: &str, most: u64) -> Result<String, ConnectError> {
-    let mut stream = dial(host, tls).await?;
+async fn ask_word(mut stream: Box<dyn Stream>, word: &str, most: u64) -> Result<String, ConnectError> {
     let mut response = Vec::new();
     let ask = async {
         stream.write_all(word.as_bytes()).await?;

@@ -138,9 +138,11 @@ pub fn concern_of(error: &StatusError) -> Concern {
         StatusError::SteppedAside(resource) => Concern::SteppedAside(*resource),
         StatusError::NotAllowed => Concern::Disabled("srvr".into()),
         StatusError::Connect(error) if is_refusal(error) => Concern::Down,
-        StatusError::Connect(_) | StatusError::Timeout | StatusError::NoAnswer | StatusError::Unexpected => {
-            Concern::NoAnswer
-        }
+        StatusError::Connect(_)
+        | StatusError::Timeout
+        | StatusError::Stalled
+        | StatusError::NoAnswer
+        | StatusError::Unexpected => Concern::NoAnswer,
     }
 }
 

@@ -1,6 +1,6 @@
 //! The status of one server, from the four-letter words `srvr` and `mntr`.
 
-use super::dial::{TLS_ADVICE, four_letter_word, is_failed_handshake};
+use super::dial::{TLS_ADVICE, dial_and_tell, is_failed_handshake, word_on};
 use super::time_limit::timeout;
 use std::fmt;
 use std::str::FromStr;
@@ -57,6 +57,8 @@ pub enum StatusError {
     Connect(ConnectError),
     /// It did not answer in time.
     Timeout,
+    /// Its host has accepted the connection, but no answer has followed in time.
+    Stalled,
     /// It runs, but has no quorum.
     NotServing,
     /// It runs, but has left the service to the others for a lack of this.
@@ -100,8 +102,13 @@ impl ServerStatus {
         tls: Option<ClientTls>,
         limit: Duration,
     ) -> Result<ServerStatus, StatusError> {
-        let srvr = timeout(limit, four_letter_word(host, tls, "srvr")).await;
-        srvr.map_err(|_| StatusError::Timeout)?.map_err(StatusError::Connect)?.parse()
+        let mut is_accepted = false;
+        let asking = async { word_on(dial_and_tell(host, tls, &mut is_accepted).await?, "srvr").await };
+        match timeout(limit, asking).await {
+            Ok(answer) => answer.map_err(StatusError::Connect)?.parse(),
+            Err(_) if is_accepted => Err(StatusError::Stalled),
+            Err(_) => Err(StatusError::Timeout),
+        }
     }
 }
 
@@ -179,6 +186,7 @@ impl StatusError {
             StatusError::Connect(error) => is_failed_handshake(error),
             StatusError::Unexpected => true,
             StatusError::Timeout
+            | StatusError::Stalled
             | StatusError::NotServing
             | StatusError::SteppedAside(_)
             | StatusError::NotAllowed
@@ -190,7 +198,11 @@ impl StatusError {
     pub fn is_answer(&self) -> bool {
         match self {
             StatusError::NotServing | StatusError::SteppedAside(_) | StatusError::NotAllowed => true,
-            StatusError::Connect(_) | StatusError::Timeout | StatusError::NoAnswer | StatusError::Unexpected => false,
+            StatusError::Connect(_)
+            | StatusError::Timeout
+            | StatusError::Stalled
+            | StatusError::NoAnswer
+            | StatusError::Unexpected => false,
         }
     }
 }
@@ -199,7 +211,14 @@ impl fmt::Display for StatusError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             StatusError::Connect(error) => write!(f, "down: {error}"),
-            StatusError::Timeout => write!(f, "down: the request timed out; {TLS_ADVICE}"),
+            StatusError::Timeout => {
+                f.write_str("down: the request timed out; the host may be off, or behind a firewall")
+            }
+            // Apache's port for TLS waits for more than four bytes.
+            StatusError::Stalled => f.write_str(
+                "down: the request timed out on an open connection; the server may be frozen, or this is no client \
+                 port, or one that needs --ca",
+            ),
             StatusError::NotServing => f.write_str("running, but without a quorum"),
             StatusError::SteppedAside(resource) => {
                 write!(f, "running, but stepped aside: short of {resource}; it returns when it has room (see its log)")

@@ -120,7 +120,7 @@ impl Obstacle {
             Err(StatusError::SteppedAside(resource)) => Obstacle::SteppedAside(resource),
             Err(StatusError::Unexpected) => Obstacle::OtherProtocol,
             Err(StatusError::NoAnswer) => Obstacle::Closed,
-            Err(StatusError::Timeout) => Obstacle::SilentPort,
+            Err(StatusError::Timeout | StatusError::Stalled) => Obstacle::SilentPort,
             Err(StatusError::Connect(error)) => Obstacle::Unreachable(error),
         }
     }

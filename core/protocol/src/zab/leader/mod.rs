@@ -198,6 +198,11 @@ impl Leader {
         self.learners.values().filter(|learner| learner.step == LearnerProgress::Serving).map(|learner| learner.server)
     }
 
+    /// When the last packet of this learner has arrived. `None` if it is not connected.
+    pub fn last_heard(&self, server: ServerId) -> Option<Instant> {
+        self.learners.values().filter(|learner| learner.server == server).map(|learner| learner.heard).max()
+    }
+
     /// Moves through the steps as far as possible. Each one waits for a quorum or for the disk.
     pub(super) fn advance(&mut self, state: &mut PeerState, cx: &mut StepContext<'_>) -> RoleOutcome {
         // Most calls come during the broadcast, which has no further step.

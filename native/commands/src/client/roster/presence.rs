@@ -7,7 +7,7 @@ use super::visit::Visit;
 use crate::client::is_refusal;
 use crate::client::server_status::{Role, StatusError};
 use std::collections::BTreeSet;
-use zebu_live::view::View;
+use zebu_live::view::{Leadership, View};
 use zebu_protocol::config::{Ensemble, MemberKind};
 use zebu_protocol::id::{Epoch, ServerId};
 
@@ -20,13 +20,13 @@ pub enum Presence {
     InSync,
     /// It can't be asked, but this server has a leader and an election connection with it.
     ConnectedTo(ServerId),
-    /// It answers, but has no leader or has stepped aside.
+    /// It answers, but has no leader, is cut off from it, or has stepped aside.
     Idle,
     /// It doesn't answer, and the leader doesn't have it in sync.
     NotWithLeader,
-    /// It doesn't answer, and this voter can't reach it either.
+    /// It doesn't answer, and this server can't reach it either.
     UnreachedBy(ServerId),
-    /// Its client port refuses connections, and nothing else is known.
+    /// Its client port accepts connections but doesn't answer. Or that refuses them, and nothing else is known.
     Down,
     /// It can't be asked, and no server tells whether it has a leader.
     Unknown,
@@ -83,9 +83,24 @@ impl<'a> Witnesses<'a> {
             return self.placement.id_of(visit);
         }
         match self.views().filter_map(|view| view.leadership).max_by_key(|leadership| leadership.epoch) {
-            Some(leadership) => Some(leadership.leader),
+            Some(Leadership { leader, .. }) if self.is_stalled(leader) || self.missed_by(leader).is_some() => None,
+            Some(Leadership { leader, .. }) => Some(leader),
             None => self.leader_without_clients(),
         }
+    }
+
+    /// Whether a member accepts connections but doesn't answer. A firewall doesn't do that, but a frozen server does.
+    fn is_stalled(&self, id: ServerId) -> bool {
+        self.placement.visit_of(id).is_some_and(|visit| visit.status == Err(StatusError::Stalled))
+    }
+
+    /// The leader or a learner of this member, if that has not heard from it lately.
+    fn missed_by(&self, id: ServerId) -> Option<ServerId> {
+        self.views().find(|view| view.silent.contains(&id)).map(|view| view.server)
+    }
+
+    fn is_missed_by_leader(&self, id: ServerId) -> bool {
+        self.leading.and_then(|visit| visit.view.as_ref()).is_some_and(|view| view.silent.contains(&id))
     }
 
     /// Apache's leader with `leaderServes=no` answers as if it had no leader. It is the one voter that doesn't follow.
@@ -116,6 +131,11 @@ impl<'a> Witnesses<'a> {
     }
 
     pub fn voters_out_of_sync(&self) -> Option<u64> {
+        // `mntr` counts a silent server until `syncLimit`.
+        if self.members().any(|(id, _)| self.is_stalled(id) || self.is_missed_by_leader(id)) {
+            return None;
+        }
+
         let counters = self.leading?.counters;
         Some(counters.voters?.saturating_sub(counters.synced_followers?).saturating_sub(1))
     }
@@ -140,6 +160,7 @@ impl<'a> Witnesses<'a> {
         let visit = self.placement.visit_of(id);
         let is_leader = self.leader() == Some(id);
         match visit.map(|visit| (&visit.status, visit.view.is_some())) {
+            Some((Ok(_), _)) if self.is_missed_by_leader(id) => Presence::Idle,
             Some((Ok(status), _)) if status.role != Role::ReadOnly => Presence::Serves,
             // See `leader_without_clients`.
             Some((Err(StatusError::NotServing), false)) if is_leader => Presence::InSync,
@@ -151,10 +172,19 @@ impl<'a> Witnesses<'a> {
 
     /// The presence of a member that has not told its status.
     fn by_others(&self, id: ServerId, visit: Option<&Visit>) -> Presence {
-        match self.is_with_leader(id) {
-            Some(true) => return Presence::InSync,
-            Some(false) => return Presence::NotWithLeader,
-            None => {}
+        let is_with_leader = self.is_with_leader(id);
+        if is_with_leader == Some(false) {
+            return Presence::NotWithLeader;
+        }
+        if let Some(other) = self.missed_by(id) {
+            return Presence::UnreachedBy(other);
+        }
+        // The others may not have noticed yet.
+        if self.is_stalled(id) {
+            return if self.findings.is_hasty { Presence::Unknown } else { Presence::Down };
+        }
+        if is_with_leader == Some(true) {
+            return Presence::InSync;
         }
 
         let connected: Vec<_> = self.views().filter(|view| view.connected.contains(&id)).collect();

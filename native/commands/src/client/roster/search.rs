@@ -33,6 +33,8 @@ pub struct Findings {
     /// The id of the given server, by its `zoo.cfg`.
     pub own: Option<ServerId>,
     pub has_tls: bool,
+    /// Whether the servers had too little time for their silence to mean much.
+    pub is_hasty: bool,
 }
 
 /// An address at which a member may accept clients.
@@ -45,7 +47,8 @@ pub struct Candidate {
 
 /// Searches. Each answer of a given server may take `limit`.
 pub async fn run(route: &Route, limit: Duration, depth: Depth) -> Findings {
-    let mut findings = Findings { has_tls: route.tls.is_some(), ..Findings::default() };
+    let mut findings =
+        Findings { has_tls: route.tls.is_some(), is_hasty: depth == Depth::Glance, ..Findings::default() };
     findings.given = visit_given(route, limit, depth).await;
     if depth == Depth::GivenOnly {
         return findings;

@@ -49,6 +49,16 @@ fn the_numbers_of_a_leader_decide_about_silent_members_if_they_can() {
 }
 
 #[test]
+fn a_frozen_member_does_not_serve_although_its_leader_still_counts_it() {
+    let mut leader = serving(1, Role::Leader, WITH_PORTS);
+    leader.counters.voters = Some(3);
+    leader.counters.synced_followers = Some(2);
+
+    let roster = roster(leader, vec![silent(2, StatusError::Stalled), silent(3, StatusError::Timeout)]);
+    assert_eq!((presences(&roster), roster.margin()), (vec![Serves, Down, InSync], Margin::NoSpare));
+}
+
+#[test]
 fn a_refusal_only_counts_at_a_known_port() {
     for (lines, expected) in [(WITH_PORTS, Down), (WITHOUT_PORTS, Unknown)] {
         let roster = roster(serving(1, Role::Follower, lines), vec![serving(2, Role::Leader, lines), refusing(3)]);
@@ -84,7 +94,7 @@ fn a_zoo_cfg_names_the_members_of_servers_that_only_allow_srvr() {
         others: vec![nameless(2, Role::Leader), nameless(3, Role::Follower)],
         listed: Ensemble::parse(WITHOUT_PORTS).ok(),
         own: Some(ServerId(1)),
-        has_tls: false,
+        ..Findings::default()
     });
     assert_eq!((roster.leader, presences(&roster)), (Some(ServerId(2)), vec![Serves; 3]));
 }

@@ -130,6 +130,7 @@ impl<'a> Row<'a> {
             Some(Err(StatusError::Connect(error))) if is_refusal(error) => "connection refused".into(),
             Some(Err(StatusError::Connect(error))) => error.to_string(),
             Some(Err(StatusError::Timeout)) => "no answer in time".into(),
+            Some(Err(StatusError::Stalled)) => "it accepts a connection, but doesn't answer in time".into(),
             Some(Err(StatusError::NotAllowed)) => "it doesn't allow srvr".into(),
             Some(_) => "no valid answer".into(),
         }

@@ -114,7 +114,7 @@ impl ServerContext {
 
     /// The learners that are synchronised with this server. `None` unless it leads, or if the owner thread doesn't
     /// answer.
-    pub(super) async fn learners(&self) -> Option<Vec<ServerId>> {
+    async fn learners(&self) -> Option<Vec<ServerId>> {
         let learners = self.inspect(|server| match server.peer().role() {
             Role::Leading(leader) => Some(leader.synced_learners().collect()),
             Role::Looking(_) | Role::Learning(_) => None,
@@ -124,10 +124,10 @@ impl ServerContext {
 
     /// Whether this server follows a leader that has sent nothing for too long (see `LEAST_SILENCE`). `None` if the
     /// owner thread doesn't answer in time.
-    async fn is_leader_silent(&self) -> Option<bool> {
+    pub(super) async fn is_leader_silent(&self) -> Option<bool> {
         let timers = self.inspect(|server| server.peer().timers()).await?;
         let now = self.clock.now().mono;
-        let allowed = self.cfg.core().tick.max(LEAST_SILENCE);
+        let allowed = self.allowed_silence();
 
         let mut waiting = timers.iter().filter(|timer| timer.what == TimerKind::LeaderSilent);
         Some(waiting.any(|timer| {
@@ -135,6 +135,11 @@ impl ServerContext {
             let silence = timer.whole.saturating_sub(timer.at.since(now));
             silence > allowed
         }))
+    }
+
+    /// How long a leader and a learner may hear nothing from each other, before that counts as a fault.
+    pub(super) fn allowed_silence(&self) -> Duration {
+        self.cfg.core().tick.max(LEAST_SILENCE)
     }
 }
 

@@ -10,9 +10,11 @@ use tokio::time::timeout;
 use zebu_live::view::{HIDDEN_ADDRESS, Leadership, View};
 use zebu_protocol::auth;
 use zebu_protocol::config::{Ensemble, Member, Membership};
+use zebu_protocol::id::ServerId;
 use zebu_protocol::server::ReadStore as _;
 use zebu_protocol::tree::path;
 use zebu_protocol::wire::record::perms;
+use zebu_protocol::zab::Role;
 
 /// How long the view waits for the owner thread. Probes ask for it, and they have little time.
 const OWNER_PATIENCE: Duration = Duration::from_millis(200);
@@ -27,6 +29,7 @@ impl ServerContext {
             members: self.members_for(caller),
             leadership,
             learners: None,
+            silent: BTreeSet::new(),
             connected: BTreeSet::new(),
             unreached: BTreeSet::new(),
             client_ports: BTreeMap::from([(self.cfg.id, client_ports(&self.cfg))]),
@@ -35,12 +38,36 @@ impl ServerContext {
         if let Some(peers) = self.link_check.get() {
             peers.add_to(&mut view);
         }
-        if leadership.is_some_and(|leadership| leadership.leader == self.cfg.id)
-            && let Ok(Some(learners)) = timeout(OWNER_PATIENCE, self.learners()).await
-        {
-            view.learners = Some(learners.into_iter().collect());
+        match leadership {
+            Some(Leadership { leader, .. }) if leader == self.cfg.id => self.add_learners(&mut view).await,
+            Some(Leadership { leader, .. }) => self.add_silent_leader(leader, &mut view).await,
+            None => {}
         }
         view
+    }
+
+    async fn add_learners(&self, view: &mut View) {
+        let asking = self.inspect(|server| match server.peer().role() {
+            Role::Leading(leader) => Some(leader.synced_learners().map(|id| (id, leader.last_heard(id))).collect()),
+            Role::Looking(_) | Role::Learning(_) => None::<Vec<_>>,
+        });
+        let Ok(Some(Some(synced))) = timeout(OWNER_PATIENCE, asking).await else { return };
+
+        let now = self.clock.now().mono;
+        let learners = view.learners.insert(BTreeSet::new());
+        for (id, heard) in synced {
+            if heard.is_some_and(|heard| now.since(heard) <= self.allowed_silence()) {
+                learners.insert(id);
+            } else {
+                view.silent.insert(id);
+            }
+        }
+    }
+
+    async fn add_silent_leader(&self, leader: ServerId, view: &mut View) {
+        if let Ok(Some(true)) = timeout(OWNER_PATIENCE, self.is_leader_silent()).await {
+            view.silent.insert(leader);
+        }
     }
 
     fn leadership(&self) -> Option<Leadership> {
