@@ -68,7 +68,7 @@ needs_namespaces = unittest.skipUnless(HAS_NAMESPACES, "needs user namespaces")
 
 def as_etc_zebu(folder):
     """The words before a command that sees `folder` as /etc/zebu."""
-    script = 'mount -t tmpfs none /etc && ln -s "$0" /etc/zebu && exec "$@"'
+    script = 'mount -t tmpfs none /etc && echo 127.0.0.1 localhost >/etc/hosts && ln -s "$0" /etc/zebu && exec "$@"'
     return ["unshare", "--user", "--map-root-user", "--mount", "sh", "-c", script, folder]
 
 
@@ -270,12 +270,22 @@ class WhereAndWho(EnsembleTest):
     def test_the_operator_needs_no_options_but_heavy_commands_do(self):
         server = self.start(ONLY_TLS)
         host = as_etc_zebu(server.folder)
-        self.use_all(server, under=host)
+        self.use_all(server, "-s", "/etc/zebu", under=host)
+        self.zebu("status", under=host)
+        self.zebu("backup", server.folder / "by-default", under=host)
         self.zebu("backup", server.folder / "by-client-port", "-s", server.address, under=host)
 
         said = self.bench(code=1, under=NO_NETWORK, ZEBU_SERVER=server.config)
         self.assertIn("measuring localhost:2181", said)
         self.assertNotIn("live", self.lab(ZEBU_SERVER=str(server.config)))
+
+    @needs_namespaces
+    def test_an_application_is_not_the_operator_unless_it_asks(self):
+        for settings in {}, ONLY_TLS:
+            host = as_etc_zebu(self.start(settings).folder)
+            self.assertNotIn("operator", self.zebu("cli", "whoami", under=host))
+            self.assertIn("with -s /etc/zebu", self.zebu("cli", "ls", "/", code=1, under=host))
+            self.zebu("recipe", "lock", "/lock", "--", "true", code=1, under=host)
 
     @needs_namespaces
     def test_a_user_needs_only_the_files_that_are_used(self):

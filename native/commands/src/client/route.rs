@@ -42,6 +42,10 @@ pub enum RouteError {
 }
 
 impl RouteError {
+    fn no_port(endpoints: &Endpoints, uses_tls: bool) -> RouteError {
+        RouteError::NoPort(endpoints.file.clone(), if uses_tls { " for TLS" } else { "" })
+    }
+
     /// 2 for a mistake in the command line, as for those that clap finds, and otherwise 1.
     pub fn exit_code(&self) -> ExitCode {
         let is_usage = matches!(self, RouteError::Access(AccessError::Incomplete(_)));
@@ -74,7 +78,7 @@ impl Who {
 pub struct Route {
     /// The given addresses, or the server of a `zoo.cfg` and then the other members.
     pub servers: ConnectString,
-    /// Whether nothing named a server, so that `servers` is `localhost:2181`.
+    /// Whether nothing named a server, so that `servers` is only this host's, without the operator's login.
     pub is_default: bool,
     /// What the `zoo.cfg` tells every user, if the route comes from one.
     pub endpoints: Option<Box<Endpoints>>,
@@ -97,6 +101,32 @@ impl Route {
         };
         let access = flags.read()?;
         Route::to(target, access)
+    }
+
+    /// Like [`Route::find`], for commands that act as an application. If nothing names a server, they only learn the port
+    /// and TLS from [`DEFAULT_DIR`]. A script must not become a superuser, or reach other hosts, without asking for it.
+    pub fn find_for_application(target: Option<&Target>, flags: &AccessFlags) -> Result<Route, RouteError> {
+        let is_named = target.is_some() || access::variable("ZEBU_SERVER").is_some();
+        match operated_dir() {
+            Some(dir) if !is_named => Route::to_local_port(&endpoints(dir)?, flags.read()?),
+            Some(_) | None => Route::find(target, flags),
+        }
+    }
+
+    fn to_local_port(endpoints: &Endpoints, access: Access) -> Result<Route, RouteError> {
+        let (access, uses_tls) = choose_port(endpoints, access);
+        let endpoint = if uses_tls { &endpoints.secure } else { &endpoints.plain };
+        let Some(endpoint) = endpoint else {
+            return Err(RouteError::no_port(endpoints, uses_tls));
+        };
+        // An ACL may admit only the loopback address.
+        let host = endpoint.host.clone().unwrap_or_else(|| "localhost".into());
+        let tls = if uses_tls { Some(tls_at(endpoints, &endpoints.stores, &host, &access)?) } else { None };
+
+        let servers = ConnectString { hosts: vec![HostPort { host, port: endpoint.port }], chroot: Default::default() };
+        let who = Who::of(&access);
+        let Login { credentials, sasl } = access.login;
+        Ok(Route { servers, is_default: true, endpoints: None, tls, credentials, sasl, who })
     }
 
     /// The route to `target`, or else to `localhost:2181`. For commands that must not reach a server by default.
@@ -124,17 +154,13 @@ impl Route {
 
     /// The route to the server of a `zoo.cfg`, and to the other members.
     pub fn to_server(endpoints: Endpoints, access: Access) -> Result<Route, RouteError> {
-        // The variables may be meant for another ensemble.
-        let access = if endpoints.secure.is_none() && !access.is_tls_an_option { access.without_tls() } else { access };
-        let wants_tls = access.ca.is_some() || access.identity.is_some() || endpoints.enforces_certificates;
-        let has_only_tls = endpoints.plain.is_none() && endpoints.secure.is_some();
-        let uses_tls = wants_tls || has_only_tls;
+        let (access, uses_tls) = choose_port(&endpoints, access);
         let endpoint = if uses_tls { &endpoints.secure } else { &endpoints.plain };
 
         let own = endpoint.as_ref().map(|endpoint| own_server::address(&endpoints, endpoint));
         let hosts = own_server::with_members(&endpoints, own, uses_tls);
         let Some(first) = hosts.first() else {
-            return Err(RouteError::NoPort(endpoints.file, if uses_tls { " for TLS" } else { "" }));
+            return Err(RouteError::no_port(&endpoints, uses_tls));
         };
 
         let tls = if uses_tls { Some(tls_at(&endpoints, &endpoints.stores, &first.host, &access)?) } else { None };
@@ -171,6 +197,15 @@ impl Route {
     pub fn options_at(&self, address: &HostPort) -> Options {
         Options { to: ConnectString { hosts: vec![address.clone()], chroot: Default::default() }, ..self.options() }
     }
+}
+
+/// The options that apply to the server of a `zoo.cfg`, and whether to use its port for TLS.
+fn choose_port(endpoints: &Endpoints, access: Access) -> (Access, bool) {
+    // The variables may be meant for another ensemble.
+    let access = if endpoints.secure.is_none() && !access.is_tls_an_option { access.without_tls() } else { access };
+    let wants_tls = access.ca.is_some() || access.identity.is_some() || endpoints.enforces_certificates;
+    let has_only_tls = endpoints.plain.is_none() && endpoints.secure.is_some();
+    (access, wants_tls || has_only_tls)
 }
 
 /// What a command without `--server` talks to; `None` if that is its own default address.

@@ -45,7 +45,7 @@ use tokio::runtime::Runtime;
 #[command(after_help = after_help())]
 pub struct Args {
     /// Comma-separated servers with an optional chroot path, or a server's zoo.cfg or its directory [env: ZEBU_SERVER]
-    /// [default: /etc/zebu for its operator, otherwise localhost:2181]
+    /// [default: this host's server, without the operator's login]
     #[arg(short, long, alias = "servers", value_name = "HOST:PORT,…|ZOO_CFG")]
     server: Option<Target>,
     /// Session timeout to request, in milliseconds. It also limits how long a command waits for a connection. If no
@@ -105,7 +105,7 @@ pub fn run(args: Args) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    let route = match Route::find(args.server.as_ref(), &args.access) {
+    let route = match Route::find_for_application(args.server.as_ref(), &args.access) {
         Ok(route) => route,
         Err(error) => {
             fail(error.to_string());

@@ -2,13 +2,13 @@
 
 use super::failure::Failure;
 use crate::client::Options;
-use crate::client::route::Who;
+use crate::client::route::{self, DEFAULT_DIR, Route, Who};
 use zebu_protocol::error::ZkError;
 
 /// Adds the remedy to a failure of a session with these options, if there is one.
-pub fn add(failure: Failure, options: &Options, who: &Who) -> Failure {
+pub fn add(failure: Failure, options: &Options, route: &Route) -> Failure {
     let remedy = match failure.error() {
-        Some(ZkError::NoAuth) => return failure.with_note(for_missing_permission(options, who)),
+        Some(ZkError::NoAuth) => return failure.with_note(for_missing_permission(options, route)),
         Some(ZkError::SessionClosedRequireAuth) => {
             "the server admits only clients with a certain kind of login: give --sasl-user, --cert or --auth-file"
         }
@@ -27,9 +27,9 @@ pub fn add(failure: Failure, options: &Options, who: &Who) -> Failure {
     failure.with_note(remedy)
 }
 
-fn for_missing_permission(options: &Options, who: &Who) -> String {
+fn for_missing_permission(options: &Options, route: &Route) -> String {
     let has_password = !options.credentials.is_empty() || options.sasl.is_some();
-    match who {
+    match &route.who {
         Who::Operator(file) => format!(
             "the server of this session doesn't know the login in {}; give all servers the same superDigest, \
              and restart them",
@@ -42,6 +42,9 @@ fn for_missing_permission(options: &Options, who: &Who) -> String {
         }
         Who::NotOperator(file) => {
             format!("log in with --auth-file, or run this as a user who may read {}", file.display())
+        }
+        Who::Anonymous if route.is_default && route::operated_dir().is_some() => {
+            format!("log in with --auth-file, or as the operator with -s {DEFAULT_DIR}")
         }
         Who::Anonymous | Who::Given => {
             "log in with --auth-file, or in a shell with addauth digest USER:PASSWORD; getAcl shows who is allowed"

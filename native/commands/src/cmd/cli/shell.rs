@@ -145,7 +145,7 @@ impl Shell {
 
     /// Prints an error to standard error, with its remedy.
     pub fn fail(&self, command: &str, failure: &Failure) {
-        self.settings.fail(command, &remedy::add(failure.clone(), &self.session.options, &self.route.who));
+        self.settings.fail(command, &remedy::add(failure.clone(), &self.session.options, &self.route));
     }
 
     fn print(&self, command: &str, text: Text, json: Value) {
@@ -393,6 +393,7 @@ impl Shell {
         if let Some(text) = parsed.arg(0) {
             options.to =
                 text.parse().map_err(|error: zebu_client::client::HostError| Failure::Rule(error.to_string()))?;
+            self.route.is_default = false;
         }
         self.keep_operator_at_home(&mut options);
         self.close().await;

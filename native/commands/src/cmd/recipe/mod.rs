@@ -32,7 +32,7 @@ pub struct Args {
     #[arg(value_name = "PATH", required = true, num_args = 1..)]
     words: Vec<String>,
     /// Comma-separated servers with an optional chroot path, or a server's zoo.cfg or its directory [env: ZEBU_SERVER]
-    /// [default: /etc/zebu for its operator, otherwise localhost:2181]
+    /// [default: this host's server, without the operator's login]
     #[arg(short, long, alias = "servers", value_name = "HOST:PORT,…|ZOO_CFG")]
     server: Option<Target>,
     /// Session timeout in milliseconds. It also limits the wait for the first connection.
@@ -100,7 +100,7 @@ fn spec(args: &Args) -> Result<Spec, SpecError> {
 
 /// Runs the recipe.
 pub fn run(args: Args) -> ExitCode {
-    let route = match Route::find(args.server.as_ref(), &args.access) {
+    let route = match Route::find_for_application(args.server.as_ref(), &args.access) {
         Ok(route) => route,
         Err(error) => {
             say_error!("{error}");
