@@ -113,6 +113,17 @@ class Members(StatusTest):
         for server in (leader, first):
             wait_for("one is missing", lambda server=server: states(server.address) == expected)
 
+    def test_the_zoo_cfg_of_a_removed_member_does_not_stand_for_another_server(self):
+        member, folder = self.prepare(size=1).start()[1], self.ensemble.folder
+        (folder / "myid").write_text("7\n")
+        (folder / "members").write_text(f"server.1=127.0.0.1:1:2;{member.client_port}\nserver.2=127.0.0.1:3:4\n")
+        (folder / "zoo.cfg").write_text(f"dataDir={folder}\ndynamicConfigFile={folder / 'members'}\n")
+
+        for question in [], ["--alive"], ["--can-stop"], ["--wait"]:
+            code, output = zebu_result("status", folder, *question)
+            self.assertEqual(code, 2, output)
+            self.assertRegex(output, "server 7 of .* was removed")
+
     def test_a_full_port_tells_the_members(self):
         server = self.prepare(maxClientCnxns=1).start()[1]
         self.ensemble.client(server)

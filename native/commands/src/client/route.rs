@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 use zebu_client::client::{ConnectString, Credential, HostError, HostPort, SaslUser};
+use zebu_protocol::id::ServerId;
 use zebu_server::config_file::{ConfigError, Endpoints, JavaArgs, Stores, ZooCfg};
 use zebu_server::tls::{ClientTls, ClientTlsCfg, TlsError};
 
@@ -33,6 +34,9 @@ pub enum RouteError {
     Config(#[from] ConfigError),
     #[error("{} has no fixed client port{}; give the server's address instead", .0.display(), .1)]
     NoPort(PathBuf, &'static str),
+    #[error("server {} of {} was removed from its ensemble, and its client port with it; give \
+         the zoo.cfg or the address of a member", .1, .0.display())]
+    Removed(PathBuf, ServerId),
     #[error("{}: {}", .0.display(), .1)]
     Stores(PathBuf, StoresError),
     #[error(transparent)]
@@ -43,7 +47,11 @@ pub enum RouteError {
 
 impl RouteError {
     fn no_port(endpoints: &Endpoints, uses_tls: bool) -> RouteError {
-        RouteError::NoPort(endpoints.file.clone(), if uses_tls { " for TLS" } else { "" })
+        let file = endpoints.file.clone();
+        match endpoints.id {
+            Some(id) if endpoints.ensemble.is_some() && endpoints.own_line().is_none() => RouteError::Removed(file, id),
+            Some(_) | None => RouteError::NoPort(file, if uses_tls { " for TLS" } else { "" }),
+        }
     }
 
     /// 2 for a mistake in the command line, as for those that clap finds, and otherwise 1.
@@ -167,6 +175,17 @@ impl Route {
         let (who, Login { credentials, sasl }) = login_at(&endpoints, access)?;
         let servers = ConnectString { hosts, chroot: Default::default() };
         Ok(Route { servers, is_default: false, endpoints: Some(endpoints.into()), tls, credentials, sasl, who })
+    }
+
+    /// For commands that ask about one server, where another member must not answer in its place.
+    ///
+    /// # Errors
+    /// The route comes from a `zoo.cfg` that only has the ports of other members.
+    pub fn require_own_server(&self) -> Result<(), RouteError> {
+        let Some(endpoints) = &self.endpoints else { return Ok(()) };
+        let uses_tls = self.tls.is_some();
+        let own = if uses_tls { &endpoints.secure } else { &endpoints.plain };
+        if own.is_some() { Ok(()) } else { Err(RouteError::no_port(endpoints, uses_tls)) }
     }
 
     /// All settings of the route's `zoo.cfg`; `None` if the route doesn't come from one.

@@ -126,6 +126,7 @@ pub fn run(args: Args) -> ExitCode {
 fn execute(args: &Args) -> Result<Answer, Failure> {
     args.check_values()?;
     let route = Route::find(args.server.as_ref().or(args.servers.as_ref()), &args.access)?;
+    route.require_own_server()?;
     let asker = args.asker(&route);
 
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::Runtime)?;

@@ -42,16 +42,18 @@ fn service(rows: &[Row<'_>]) -> String {
     }
 }
 
-/// What is wrong with a server that has told its status.
+/// What is wrong with a server, besides what its row says.
 fn remarks(row: &Row<'_>, roster: &Roster, servers: usize) -> Vec<String> {
-    let (Some(status), name) = (row.serving(), &row.name) else { return Vec::new() };
+    let name = &row.name;
     let mut remarks = Vec::new();
 
-    if status.role == Role::Standalone && servers > 1 {
+    if row.role() == Some(Role::Standalone) && servers > 1 {
         remarks.push(format!("{name} is standalone, so it shares no data with the others"));
     } else if row.id.is_some() && row.presence.is_none() && roster.ensemble.is_some() {
-        remarks.push(format!("{name} is no member of this ensemble"));
+        remarks.push(format!("{name} is no member of this ensemble: it was removed, or has not been added"));
     }
+
+    let Some(status) = row.serving() else { return remarks };
     if status.role == Role::ReadOnly {
         remarks.push(format!("{name} has no leader, so it only serves reads, which may be old"));
     }
