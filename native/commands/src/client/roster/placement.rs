@@ -3,8 +3,8 @@
 use super::search::{Candidate, Findings};
 use super::visit::Visit;
 use crate::client::examination::concern_of;
+use crate::client::own_server::is_loopback;
 use std::collections::BTreeMap;
-use std::net::IpAddr;
 use zebu_protocol::id::ServerId;
 
 /// The visit of each member that has one.
@@ -107,8 +107,4 @@ impl<'a> Placement<'a> {
         let ids: Vec<_> = self.findings.member_ids().into_iter().filter(|id| matches(*id)).collect();
         if let [id] = ids[..] { Some(id) } else { None }
     }
-}
-
-fn is_loopback(host: &str) -> bool {
-    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
 }

@@ -1,6 +1,7 @@
 //! Visits the given servers, and then the members that they name. Each visit may tell where further members are.
 
 use super::visit::{Patience, Visit};
+use crate::client::own_server::is_loopback;
 use crate::client::route::Route;
 use crate::client::{Options, identity};
 use std::panic::resume_unwind;
@@ -184,6 +185,25 @@ impl Findings {
         let (Some(line), Some(host)) = (self.line(id), self.host(id)) else { return Vec::new() };
         let listed = identity::client_address(line, self.has_tls);
         let host = listed.as_ref().map_or(host, |listed| listed.host.clone());
+        match self.host_of_loopback() {
+            // The member may only listen on the loopback address over there.
+            Some(remote) if is_loopback(&host) => {
+                let ports = self.candidates_at(id, host, listed).into_iter().map(|candidate| candidate.address.port);
+                ports
+                    .map(|port| Candidate { address: HostPort { host: remote.into(), port }, is_guess: true })
+                    .collect()
+            }
+            Some(_) | None => self.candidates_at(id, host, listed),
+        }
+    }
+
+    /// The host that a loopback address in the list of members stands for, if that is not this one.
+    fn host_of_loopback(&self) -> Option<&str> {
+        let teller = &self.given.iter().find(|visit| visit.members.is_some())?.address.host;
+        if self.listed.is_some() || is_loopback(teller) { None } else { Some(teller) }
+    }
+
+    fn candidates_at(&self, id: ServerId, host: String, listed: Option<HostPort>) -> Vec<Candidate> {
         let at = |port| HostPort { host: host.clone(), port };
 
         let told: Vec<_> = self.visits().filter_map(|visit| visit.view.as_ref()?.client_ports.get(&id)).collect();

@@ -105,3 +105,11 @@ fn the_margin_follows_the_weights() {
     let others = vec![serving(2, Role::Follower, &lines), serving(3, Role::Follower, &lines)];
     assert_eq!(roster(serving(1, Role::Leader, &lines), others).margin(), Margin::NoSpare);
 }
+
+#[test]
+fn a_loopback_address_is_on_the_host_that_tells_it() {
+    let lines = "server.1=127.0.0.1:1:2;2181\nserver.2=127.0.0.1:3:4;2182";
+    let findings = Findings { given: vec![serving(1, Role::Leader, lines)], ..Findings::default() };
+    let addresses: Vec<_> = findings.candidates(ServerId(2)).iter().map(|one| one.address.to_string()).collect();
+    assert_eq!(addresses, ["zk1:2182"]);
+}
