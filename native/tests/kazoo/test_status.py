@@ -124,6 +124,17 @@ class Members(StatusTest):
             self.assertEqual(code, 2, output)
             self.assertRegex(output, "server 7 of .* was removed")
 
+    def test_a_member_that_runs_standalone_is_told_from_one_that_is_down(self):
+        leader, (lost, _) = self.prepare().start().leader(), self.ensemble.followers()
+        lost.stop()
+        wait_for("it is down", lambda: "missing: it is down" in zebu("status", leader.address).stdout)
+
+        ports = f"clientPort={lost.client_port}\nclientPortAddress={lost.host}\nadmin.enableServer=false\n"
+        lost.config.write_text(f"dataDir={self.ensemble.folder / 'alone'}\n{ports}")
+        lost.start()
+        expected = f"the server at {lost.address} runs standalone"
+        wait_for("it is named", lambda: expected in zebu("status", leader.address, "--all").stdout)
+
     def test_a_full_port_tells_the_members(self):
         server = self.prepare(maxClientCnxns=1).start()[1]
         self.ensemble.client(server)

@@ -69,6 +69,8 @@ pub struct MemberStatus {
     pub address: Option<HostPort>,
     /// The answer at `address`. `None` without one.
     pub status: Option<Result<ServerStatus, StatusError>>,
+    /// Where it was sought in vain, and the answer there. A status is that of a standalone server.
+    pub sought_at: Option<(HostPort, Result<ServerStatus, StatusError>)>,
     /// The epoch in which it serves, if that is known. Its zxid is older until the first write of the epoch.
     pub epoch: Option<Epoch>,
     pub presence: Presence,
@@ -117,6 +119,7 @@ impl Roster {
                 host: findings.host(id),
                 address: visit.map(|visit| visit.address.clone()),
                 status: visit.map(|visit| visit.status.clone()),
+                sought_at: findings.vain_visit(id).map(|visit| (visit.address.clone(), visit.status.clone())),
                 epoch: witnesses.epoch_of(visit, Some(id)),
                 presence: witnesses.presence(id),
             };

@@ -29,6 +29,8 @@ pub struct Findings {
     pub given: Vec<Visit>,
     /// The visits at the addresses where other members may be.
     pub others: Vec<Visit>,
+    /// The standalone servers at such addresses.
+    pub strangers: Vec<Visit>,
     /// The members in the `zoo.cfg`.
     pub listed: Option<Ensemble>,
     /// The id of the given server, by its `zoo.cfg`.
@@ -108,7 +110,7 @@ async fn visit_others(findings: &mut Findings, route: &Route, limit: Duration, d
 
         match visiting.join_next().await {
             // A standalone server is no member of another server's ensemble, whatever its id is.
-            Some(Ok(visit)) if visit.is_standalone => {}
+            Some(Ok(visit)) if visit.is_standalone => findings.strangers.push(visit),
             Some(Ok(visit)) => findings.others.push(visit),
             Some(Err(failure)) => resume_unwind(failure.into_panic()),
             None => return,
@@ -217,6 +219,13 @@ impl Findings {
 
         let ports = told.into_iter().filter_map(|ports| if self.has_tls { ports.tls } else { ports.plain });
         listed.into_iter().chain(ports.map(at)).map(|address| Candidate { address, is_guess: false }).collect()
+    }
+
+    /// A visit that may explain why a member was not found: it has met a standalone server, or no server.
+    pub fn vain_visit(&self, id: ServerId) -> Option<&Visit> {
+        let candidates = self.candidates(id);
+        let mut vain = self.strangers.iter().chain(self.others.iter().filter(|visit| !visit.runs()));
+        vain.find(|visit| candidates.iter().any(|candidate| candidate.address == visit.address))
     }
 
     /// The candidates of the members that no visit has found yet.

@@ -20,6 +20,7 @@ pub struct Row<'a> {
     pub is_leader: bool,
     pub is_given: bool,
     epoch: Option<Epoch>,
+    sought_at: Option<&'a (HostPort, Result<ServerStatus, StatusError>)>,
 }
 
 /// The given servers in their order. If the roster has further members, all are in the order of their ids.
@@ -56,6 +57,7 @@ impl<'a> Row<'a> {
             is_leader: server.id.is_some() && server.id == roster.leader,
             is_given: true,
             epoch: server.epoch,
+            sought_at: None,
         }
     }
 
@@ -70,6 +72,7 @@ impl<'a> Row<'a> {
             is_leader: roster.leader == Some(id),
             is_given: false,
             epoch: member.epoch,
+            sought_at: member.sought_at.as_ref(),
         }
     }
 
@@ -116,6 +119,7 @@ impl<'a> Row<'a> {
     fn silence(&self) -> String {
         let obstacle = self.obstacle();
         match self.presence {
+            Some(presence) if presence.is_missing() && self.is_refused() => format!("missing: it is down ({obstacle})"),
             Some(Presence::NotWithLeader) => format!("missing: it is not in sync with the leader ({obstacle})"),
             Some(Presence::UnreachedBy(other)) => format!("missing: server {other} can't reach it ({obstacle})"),
             Some(Presence::Down) => format!("missing: {obstacle}"),
@@ -123,16 +127,32 @@ impl<'a> Row<'a> {
         }
     }
 
+    /// Whether nothing listens where it is, or where it was sought.
+    fn is_refused(&self) -> bool {
+        let status = self.status.or(self.sought_at.map(|(_, status)| status));
+        matches!(status, Some(Err(StatusError::Connect(error))) if is_refusal(error))
+    }
+
     /// Why there is no status, in a few words.
     fn obstacle(&self) -> String {
-        match self.status {
-            None => "its client port was not found".into(),
-            Some(Err(StatusError::Connect(error))) if is_refusal(error) => "connection refused".into(),
-            Some(Err(StatusError::Connect(error))) => error.to_string(),
-            Some(Err(StatusError::Timeout)) => "no answer in time".into(),
-            Some(Err(StatusError::Stalled)) => "it accepts a connection, but doesn't answer in time".into(),
-            Some(Err(StatusError::NotAllowed)) => "it doesn't allow srvr".into(),
-            Some(_) => "no valid answer".into(),
+        match (self.status, self.sought_at) {
+            (Some(Err(error)), _) => in_few_words(error),
+            (_, Some((address, Ok(_)))) => format!("the server at {address} runs standalone"),
+            (_, Some((address, Err(error)))) => format!("{address}: {}", in_few_words(error)),
+            (_, None) => "its client port was not found".into(),
+        }
+    }
+}
+
+fn in_few_words(error: &StatusError) -> String {
+    match error {
+        StatusError::Connect(error) if is_refusal(error) => "connection refused".into(),
+        StatusError::Connect(error) => error.to_string(),
+        StatusError::Timeout => "no answer in time".into(),
+        StatusError::Stalled => "it accepts a connection, but doesn't answer in time".into(),
+        StatusError::NotAllowed => "it doesn't allow srvr".into(),
+        StatusError::NotServing | StatusError::SteppedAside(_) | StatusError::NoAnswer | StatusError::Unexpected => {
+            "no valid answer".into()
         }
     }
 }
