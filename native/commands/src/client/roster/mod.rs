@@ -17,6 +17,7 @@ mod visit;
 
 pub use presence::Presence;
 
+use super::is_refusal;
 use super::route::Route;
 use super::server_status::{ServerStatus, StatusError};
 use placement::Placement;
@@ -163,6 +164,19 @@ impl Roster {
 
     fn ids_where(&self, is_wanted: impl Fn(Presence) -> bool) -> BTreeSet<ServerId> {
         self.members.iter().filter(|(_, member)| is_wanted(member.presence)).map(|(id, _)| *id).collect()
+    }
+
+    /// Whether the members that can't be reached may be a quorum among themselves, because the asked ones are cut off.
+    pub fn may_have_unseen_quorum(&self) -> bool {
+        let is_unseen =
+            |member: &MemberStatus| match member.status.as_ref().or(member.sought_at.as_ref().map(|(_, at)| at)) {
+                Some(Ok(_)) => false,
+                Some(Err(StatusError::Connect(error))) => !is_refusal(error),
+                Some(Err(error)) => !error.is_answer() && *error != StatusError::Stalled,
+                None => true,
+            };
+        let unseen = self.members.iter().filter(|(_, member)| is_unseen(member)).map(|(id, _)| *id).collect();
+        self.ensemble.as_ref().is_some_and(|ensemble| ensemble.has_quorum(&unseen))
     }
 
     /// Whether one more failure would stop the ensemble. Unlike `--can-stop`, this checks no disks and no links.

@@ -113,3 +113,12 @@ fn a_loopback_address_is_on_the_host_that_tells_it() {
     let addresses: Vec<_> = findings.candidates(ServerId(2)).iter().map(|one| one.address.to_string()).collect();
     assert_eq!(addresses, ["zk1:2182"]);
 }
+
+#[test]
+fn a_server_that_is_cut_off_cannot_tell_that_there_is_no_quorum() {
+    for (error, expected) in [(StatusError::Timeout, true), (StatusError::Connect(refusal()), false)] {
+        let alone = Visit { status: Err(StatusError::NotServing), ..serving(1, Role::Follower, WITH_PORTS) };
+        let roster = roster(alone, vec![silent(2, error.clone()), silent(3, error)]);
+        assert_eq!(roster.may_have_unseen_quorum(), expected);
+    }
+}

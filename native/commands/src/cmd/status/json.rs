@@ -24,6 +24,7 @@ pub fn of(roster: &Roster) -> Value {
         "leaderId": roster.leader,
         "survivesOneFailure": match roster.margin() {
             Margin::Spare => Some(true),
+            Margin::NoQuorum if roster.may_have_unseen_quorum() => None,
             Margin::NoSpare | Margin::NoQuorum => Some(false),
             Margin::Unknown => None,
         },

@@ -89,6 +89,9 @@ fn members(roster: &Roster) -> Option<String> {
         }
     }
     match roster.margin() {
+        Margin::NoQuorum if roster.may_have_unseen_quorum() => {
+            parts.push("no quorum is seen from here, but the servers that can't be reached may have one".into());
+        }
         Margin::NoQuorum => parts.push("the ensemble has no quorum".into()),
         Margin::NoSpare if missing.is_empty() => parts.push("one failure can stop the ensemble".into()),
         Margin::NoSpare => parts.push("one more failure can stop the ensemble".into()),
