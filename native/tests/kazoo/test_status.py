@@ -135,6 +135,10 @@ class Members(StatusTest):
         expected = f"the server at {lost.address} runs standalone"
         wait_for("it is named", lambda: expected in zebu("status", leader.address, "--all").stdout)
 
+    def test_five_voters_survive_two_failures(self):
+        server = self.prepare(size=5).start()[1]
+        self.assertIn("survives the failure of any 2 servers", zebu("status", server.address, "--wait").stdout)
+
     def test_a_full_port_tells_the_members(self):
         server = self.prepare(maxClientCnxns=1).start()[1]
         self.ensemble.client(server)

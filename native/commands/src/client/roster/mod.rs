@@ -195,14 +195,28 @@ impl Roster {
         }
     }
 
+    /// How many failures the present voters survive, whichever servers fail. `None` with groups or weights.
+    pub fn spare_voters(&self) -> Option<usize> {
+        let ensemble = self.ensemble.as_ref()?;
+        if has_weights(ensemble) {
+            return None;
+        }
+        self.present().into_iter().filter(|id| ensemble.is_voter(*id)).count().checked_sub(ensemble.quorum_size())
+    }
+
     /// Where a majority is a quorum, it doesn't matter which voters the leader misses.
     fn margin_by_numbers(&self, ensemble: &Ensemble) -> Margin {
-        let has_weights = ensemble.voters().any(|id| ensemble.weight(id).is_some());
-        let (Some(out_of_sync), false) = (self.voters_out_of_sync, has_weights) else { return Margin::Unknown };
+        let (Some(out_of_sync), false) = (self.voters_out_of_sync, has_weights(ensemble)) else {
+            return Margin::Unknown;
+        };
 
         let in_sync = (ensemble.voters().count() as u64).saturating_sub(out_of_sync);
         if in_sync > ensemble.quorum_size() as u64 { Margin::Spare } else { Margin::NoSpare }
     }
+}
+
+fn has_weights(ensemble: &Ensemble) -> bool {
+    ensemble.voters().any(|id| ensemble.weight(id).is_some())
 }
 
 /// Whether these servers are a quorum without any one of them.

@@ -95,11 +95,19 @@ fn members(roster: &Roster) -> Option<String> {
         Margin::NoQuorum => parts.push("the ensemble has no quorum".into()),
         Margin::NoSpare if missing.is_empty() => parts.push("one failure can stop the ensemble".into()),
         Margin::NoSpare => parts.push("one more failure can stop the ensemble".into()),
-        Margin::Spare if missing.is_empty() => parts.push("the ensemble survives the failure of any one server".into()),
-        Margin::Spare => parts.push("the ensemble survives one more failure".into()),
+        Margin::Spare => parts.push(format!("the ensemble survives {}", survived_failures(roster))),
         Margin::Unknown => {}
     }
     if parts.is_empty() { None } else { Some(parts.join("; ")) }
+}
+
+fn survived_failures(roster: &Roster) -> String {
+    match (roster.spare_voters(), roster.missing().is_empty()) {
+        (Some(count @ 2..), true) => format!("the failure of any {count} servers"),
+        (Some(count @ 2..), false) => format!("{count} more failures"),
+        (_, true) => "the failure of any one server".into(),
+        (_, false) => "one more failure".into(),
+    }
 }
 
 fn without_members(roster: &Roster) -> Option<String> {
