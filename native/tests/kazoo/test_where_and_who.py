@@ -194,6 +194,11 @@ class WhereAndWho(EnsembleTest):
         self.assertIn("CN=me", self.zebu("cli", "-s", server.config, "whoami", **variables))
         self.zebu("backup", server.folder / "backup", "-s", server.config, **variables)
 
+    def test_the_server_to_stop_is_not_picked_from_a_variable(self):
+        server = self.start({})
+        said = self.zebu("status", "--can-stop", code=2, ZEBU_SERVER=f"{server.address},{server.address}")
+        self.assertIn("name the one to stop", said)
+
     def test_a_denied_backup_names_the_cause(self):
         server = self.start({})
         backup = ("backup", server.folder / "backup", "-s")

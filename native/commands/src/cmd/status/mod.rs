@@ -99,6 +99,8 @@ const CLEAR: &str = "\x1b[H\x1b[2J";
 enum Failure {
     #[error("{1} is not an address; write {0}={1}")]
     DetachedValue(&'static str, String),
+    #[error("ZEBU_SERVER has several servers; name the one to stop, as in --can-stop=2, or give its zoo.cfg")]
+    UnnamedServer,
     #[error(transparent)]
     Route(#[from] RouteError),
     #[error(transparent)]
@@ -127,6 +129,7 @@ fn execute(args: &Args) -> Result<Answer, Failure> {
     args.check_values()?;
     let route = Route::find(args.server.as_ref().or(args.servers.as_ref()), &args.access)?;
     route.require_own_server()?;
+    args.check_server_to_stop(&route)?;
     let asker = args.asker(&route);
 
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::Runtime)?;
@@ -172,6 +175,15 @@ impl Args {
             return Ok(());
         };
         Err(Failure::DetachedValue(option, host.clone()))
+    }
+
+    /// Nobody has chosen the first address of the variable for this question. It may be another host's.
+    fn check_server_to_stop(&self, route: &Route) -> Result<(), Failure> {
+        let is_from_variable = self.server.is_none() && self.servers.is_none() && route.endpoints.is_none();
+        if self.can_stop == Some(NamedServer::First) && is_from_variable && route.servers.hosts.len() > 1 {
+            return Err(Failure::UnnamedServer);
+        }
+        Ok(())
     }
 
     fn asker<'a>(&'a self, route: &'a Route) -> Asker<'a> {
