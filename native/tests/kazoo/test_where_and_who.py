@@ -189,6 +189,9 @@ class WhereAndWho(EnsembleTest):
                 said = self.zebu(*command, "-s", server.address, "--timeout", 1000, *options, code=1)
                 self.assertRegex(said, f"{lacking}.*zoo.cfg")
 
+        said = self.zebu("cli", "-s", server.address, "--timeout", 600_000, "ls", "/", code=1)
+        self.assertIn("this port expects TLS", said)
+
         (server.folder / "me.pem").write_bytes(self.authority.store("me"))
         variables = {"ZEBU_CA": self.authority.path, "ZEBU_CERT": server.folder / "me.pem"}
         self.assertIn("CN=me", self.zebu("cli", "-s", server.config, "whoami", **variables))

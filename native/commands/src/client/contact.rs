@@ -96,6 +96,7 @@ impl Contact {
                 | StatusError::Timeout
                 | StatusError::Stalled
                 | StatusError::NoAnswer
+                | StatusError::ExpectsTls
                 | StatusError::Unexpected,
             ) => 1,
         };

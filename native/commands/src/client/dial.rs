@@ -30,6 +30,12 @@ const HANDSHAKE_FAILED: &str = "TLS handshake failed";
 /// What to do if a port seems to have TLS.
 pub const TLS_ADVICE: &str = "if this port uses TLS, add --ca and --cert, or give -s the server's zoo.cfg";
 
+/// What to say if a port has answered with [`TLS_ALERT`].
+pub const EXPECTS_TLS: &str = "this port expects TLS, so add --ca and --cert, or give -s the server's zoo.cfg";
+
+/// How a TLS server begins its complaint about plain text.
+pub const TLS_ALERT: &[u8] = b"\x15\x03";
+
 /// A TCP connection with or without TLS.
 pub trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
 

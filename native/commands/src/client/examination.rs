@@ -142,6 +142,7 @@ pub fn concern_of(error: &StatusError) -> Concern {
         | StatusError::Timeout
         | StatusError::Stalled
         | StatusError::NoAnswer
+        | StatusError::ExpectsTls
         | StatusError::Unexpected => Concern::NoAnswer,
     }
 }

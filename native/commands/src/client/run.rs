@@ -1,6 +1,6 @@
 //! The task of a client. It executes the outputs of the [`Connector`].
 
-use super::dial::{Stream, connect_error, dial, explain_failure, probe};
+use super::dial::{EXPECTS_TLS, Stream, TLS_ALERT, connect_error, dial, explain_failure, probe};
 use super::status::{Incoming, Options, ReplyTo, Status, TaskCommand};
 use bytes::{Buf as _, Bytes, BytesMut};
 use std::collections::{BTreeMap, VecDeque};
@@ -280,6 +280,12 @@ impl Runner {
 
     fn on_bytes(&mut self) {
         while let Some(socket) = &mut self.socket {
+            // Another attempt would fail in the same way.
+            if !self.connector.client().is_served() && socket.input.starts_with(TLS_ALERT) {
+                let connect_error = ConnectError::Unreachable(EXPECTS_TLS.into());
+                return self.step(|connector, now, out| connector.on_failed(now, connect_error, out));
+            }
+
             let most = if self.connector.client().is_served() { MAX_FRAME } else { MAX_FIRST_FRAME };
             let frame: Bytes = match split_frame(&mut socket.input, most) {
                 Ok(Some(frame)) => frame,

@@ -1,6 +1,6 @@
 //! The status of one server, from the four-letter words `srvr` and `mntr`.
 
-use super::dial::{TLS_ADVICE, dial_and_tell, is_failed_handshake, word_on};
+use super::dial::{EXPECTS_TLS, TLS_ADVICE, TLS_ALERT, dial_and_tell, is_failed_handshake, word_on};
 use super::time_limit::timeout;
 use std::fmt;
 use std::str::FromStr;
@@ -67,6 +67,8 @@ pub enum StatusError {
     NotAllowed,
     /// It closed the connection without an answer.
     NoAnswer,
+    /// It was asked without TLS, and has answered with TLS.
+    ExpectsTls,
     /// The answer is not that of a ZooKeeper server.
     Unexpected,
 }
@@ -119,6 +121,9 @@ impl FromStr for ServerStatus {
     fn from_str(text: &str) -> Result<ServerStatus, StatusError> {
         if text.trim().is_empty() {
             return Err(StatusError::NoAnswer);
+        }
+        if text.as_bytes().starts_with(TLS_ALERT) {
+            return Err(StatusError::ExpectsTls);
         }
         if text.contains("not currently serving requests") {
             return Err(Standing::in_srvr(text).aside.map_or(StatusError::NotServing, StatusError::SteppedAside));
@@ -184,7 +189,7 @@ impl StatusError {
     pub fn is_mistake(&self) -> bool {
         match self {
             StatusError::Connect(error) => is_failed_handshake(error),
-            StatusError::Unexpected => true,
+            StatusError::ExpectsTls | StatusError::Unexpected => true,
             StatusError::Timeout
             | StatusError::Stalled
             | StatusError::NotServing
@@ -202,6 +207,7 @@ impl StatusError {
             | StatusError::Timeout
             | StatusError::Stalled
             | StatusError::NoAnswer
+            | StatusError::ExpectsTls
             | StatusError::Unexpected => false,
         }
     }
@@ -227,9 +233,8 @@ impl fmt::Display for StatusError {
             StatusError::NoAnswer => {
                 write!(f, "down: the server closed the connection without a response; {TLS_ADVICE}")
             }
-            StatusError::Unexpected => {
-                write!(f, "the response is not from a ZooKeeper server; {TLS_ADVICE}")
-            }
+            StatusError::ExpectsTls => f.write_str(EXPECTS_TLS),
+            StatusError::Unexpected => f.write_str("the response is not from a ZooKeeper server; check the port"),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Finds out why a client has to wait, so that a command can tell its user.
 
-use super::dial::{Stream, dial};
+use super::dial::{EXPECTS_TLS, Stream, dial};
 use super::handle::Handle;
 use super::server_status::{Role, ServerStatus, StatusError};
 use super::status::Options;
@@ -25,9 +25,6 @@ const QUESTION: &[u8] = b"srvr\n";
 
 /// The longest response that is read.
 const MAX_RESPONSE: u64 = 4096;
-
-/// How a TLS server begins its complaint about plain text.
-const TLS_ALERT: &[u8] = b"\x15\x03";
 
 /// What a client waits for, and what is wrong with each server in question.
 #[derive(Debug)]
@@ -108,16 +105,13 @@ impl Obstacle {
     }
 
     fn in_response(response: &[u8]) -> Obstacle {
-        if response.starts_with(TLS_ALERT) {
-            return Obstacle::ExpectsTls;
-        }
-
         match String::from_utf8_lossy(response).parse::<ServerStatus>() {
             Ok(status) if status.is_disk_hung => Obstacle::HungDisk,
             Ok(status) if status.role == Role::ReadOnly => Obstacle::NoQuorum,
             Ok(_) | Err(StatusError::NotAllowed) => Obstacle::Slow,
             Err(StatusError::NotServing) => Obstacle::NoQuorum,
             Err(StatusError::SteppedAside(resource)) => Obstacle::SteppedAside(resource),
+            Err(StatusError::ExpectsTls) => Obstacle::ExpectsTls,
             Err(StatusError::Unexpected) => Obstacle::OtherProtocol,
             Err(StatusError::NoAnswer) => Obstacle::Closed,
             Err(StatusError::Timeout | StatusError::Stalled) => Obstacle::SilentPort,
@@ -155,9 +149,7 @@ impl fmt::Display for Obstacle {
                 "it closes each connection, so it may expect TLS or a certificate, have too many clients, \
                  or not be a client port",
             ),
-            Obstacle::ExpectsTls => {
-                f.write_str("this port expects TLS, so add --ca and --cert, or give -s the server's zoo.cfg")
-            }
+            Obstacle::ExpectsTls => f.write_str(EXPECTS_TLS),
             Obstacle::OtherProtocol => f.write_str("this is not a client port of ZooKeeper, which is usually 2181"),
             Obstacle::NoQuorum => f.write_str("the server runs, but has no quorum"),
             Obstacle::SteppedAside(resource) => write!(f, "the server is short of {resource}, and has stepped aside"),

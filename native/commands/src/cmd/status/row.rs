@@ -150,6 +150,7 @@ fn in_few_words(error: &StatusError) -> String {
         StatusError::Connect(error) => error.to_string(),
         StatusError::Timeout => "no answer in time".into(),
         StatusError::Stalled => "it accepts a connection, but doesn't answer in time".into(),
+        StatusError::ExpectsTls => "it expects TLS".into(),
         StatusError::NotAllowed => "it doesn't allow srvr".into(),
         StatusError::NotServing | StatusError::SteppedAside(_) | StatusError::NoAnswer | StatusError::Unexpected => {
             "no valid answer".into()
