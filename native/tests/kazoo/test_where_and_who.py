@@ -202,6 +202,15 @@ class WhereAndWho(EnsembleTest):
         said = self.zebu("status", "--can-stop", code=2, ZEBU_SERVER=f"{server.address},{server.address}")
         self.assertIn("name the one to stop", said)
 
+    def test_a_recipe_names_the_remedy_for_a_refused_login(self):
+        server = self.start(SASL | {"enforce.auth.enabled": "true", "enforce.auth.schemes": "sasl,digest"})
+        for options, remedy in [
+            ([], "give --sasl-user"),
+            (["--sasl-user=root", f"--sasl-password-file={server.config}"], "check the credentials"),
+            (["--auth=digest:a:b"], "check the password"),
+        ]:
+            self.assertIn(remedy, self.zebu("recipe", "-s", server.address, *options, "lock", "/lock", code=1))
+
     def test_a_denied_backup_names_the_cause(self):
         server = self.start({})
         backup = ("backup", server.folder / "backup", "-s")

@@ -18,6 +18,7 @@ pub mod http;
 pub mod identity;
 pub mod login;
 pub mod own_server;
+pub mod remedy;
 pub mod roster;
 pub mod route;
 mod run;

@@ -4,6 +4,7 @@ mod child;
 mod drive;
 
 use crate::client::access::AccessFlags;
+use crate::client::remedy;
 use crate::client::route::{Route, Target};
 use crate::client::{BAD_ARGUMENTS_NOTE, Options};
 use crate::output::{for_stdout, say_error, try_line};
@@ -110,7 +111,7 @@ pub fn run(args: Args) -> ExitCode {
     let code = match prepare(&args, &route) {
         Ok((spec, options)) => {
             match tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build() {
-                Ok(runtime) => runtime.block_on(work(&args, spec, options)),
+                Ok(runtime) => runtime.block_on(work(&args, &route, spec, options)),
                 Err(error) => Err(format!("can't start the async runtime: {error}")),
             }
         }
@@ -140,11 +141,12 @@ fn host() -> String {
     if name.is_empty() { "zebu".into() } else { name }
 }
 
-async fn work(args: &Args, spec: Spec, options: Options) -> Result<u8, String> {
+async fn work(args: &Args, route: &Route, spec: Spec, options: Options) -> Result<u8, String> {
     let me = args.name.clone().unwrap_or_else(|| format!("{}-{}", host(), std::process::id()));
     let signals =
         StopSignals::with_fatal_hangup().map_err(|error| format!("can't install a signal handler: {error}"))?;
     let mut work = Work {
+        route,
         kind: spec.kind,
         drive: Drive::start(spec, &me, options),
         command: args.command.clone(),
@@ -158,7 +160,8 @@ async fn work(args: &Args, spec: Spec, options: Options) -> Result<u8, String> {
     code
 }
 
-struct Work {
+struct Work<'a> {
+    route: &'a Route,
     kind: Kind,
     drive: Drive,
     command: Vec<String>,
@@ -176,7 +179,7 @@ enum WorkEvent {
     NoServer,
 }
 
-impl Work {
+impl Work<'_> {
     async fn run(&mut self, first: Duration) -> Result<u8, String> {
         let no_server = tokio::time::Instant::now() + first;
         loop {
@@ -204,7 +207,7 @@ impl Work {
             }
             if self.drive.state() == ClientState::AuthFailed {
                 self.stop_child().await?;
-                return Err("authentication failed".into());
+                return Err(self.refused_login());
             }
             if self.drive.is_done() && self.child.is_none() {
                 return Ok(self.code.unwrap_or(0));
@@ -217,6 +220,20 @@ impl Work {
             if self.code.is_some() && self.child.is_none() && !self.drive.is_over() {
                 return self.release().await;
             }
+        }
+    }
+
+    fn refused_login(&self) -> String {
+        // A session also ends in this way if the server requires a login and gets none.
+        let has_login = !self.route.credentials.is_empty() || self.route.sasl.is_some();
+        let cause = if has_login { ZkError::AuthFailed } else { ZkError::SessionClosedRequireAuth };
+        self.with_remedy("authentication failed".into(), cause)
+    }
+
+    fn with_remedy(&self, message: String, cause: ZkError) -> String {
+        match remedy::for_access(cause, &self.route.options(), self.route) {
+            Some(remedy) => format!("{message} ({remedy})"),
+            None => message,
         }
     }
 
@@ -258,7 +275,7 @@ impl Work {
             Event::Failed { error: error @ ZkError::BadArguments } => {
                 return Err(format!("request refused: {error}; {BAD_ARGUMENTS_NOTE}"));
             }
-            Event::Failed { error } => return Err(format!("request refused: {error}")),
+            Event::Failed { error } => return Err(self.with_remedy(format!("request refused: {error}"), error)),
             Event::Acquired { node, token } => {
                 self.start(&[("ZEBU_NODE", node), ("ZEBU_TOKEN", token.0.to_string())], b"").await?;
             }
