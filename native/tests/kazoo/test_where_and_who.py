@@ -316,3 +316,16 @@ class WhereAndWho(EnsembleTest):
         self.zebu(*status, "--cert", server.folder / "me.pem", under=UNPRIVILEGED)
         said = self.zebu("backup", server.folder / "backup", "-s", server.config, code=1, under=UNPRIVILEGED)
         self.assertIn("You may not read the operator's login", said)
+
+    @needs_namespaces
+    def test_a_user_who_may_not_read_the_settings_hears_of_root(self):
+        server = self.start({})
+        for name in "operator.login", server.config.name:
+            (server.folder / name).chmod(0)
+
+        user = [*NO_NETWORK, *as_etc_zebu(server.folder), *UNPRIVILEGED]
+        for command in ["status"], ["member", "list"], ["cli", "ls", "/"], ["recipe", "lock", "/lock"]:
+            for place in [], ["-s", "/etc/zebu"]:
+                code = 2 if place and command == ["status"] else 1
+                said = self.zebu(*command, *place, "--timeout", 1000, code=code, under=user)
+                self.assertIn("run this as root or as the server's user", said)

@@ -32,6 +32,8 @@ pub enum RouteError {
     Variable(HostError),
     #[error("{0}; give a server's zoo.cfg, its directory, or an address such as zk1:2181")]
     Config(#[from] ConfigError),
+    #[error("{0}; run this as root or as the server's user")]
+    Denied(ConfigError),
     #[error("{} has no fixed client port{}; give the server's address instead", .0.display(), .1)]
     NoPort(PathBuf, &'static str),
     #[error("server {} of {} was removed from its ensemble, and its client port with it; give \
@@ -188,6 +190,15 @@ impl Route {
         if own.is_some() { Ok(()) } else { Err(RouteError::no_port(endpoints, uses_tls)) }
     }
 
+    /// What the user may have meant instead. For a command that gets nowhere on this route.
+    pub fn advice(&self) -> Option<String> {
+        let login = File::open(Path::new(DEFAULT_DIR).join(OPERATOR_LOGIN));
+        if self.is_default && login.is_err_and(|error| error.kind() == ErrorKind::PermissionDenied) {
+            return Some(format!("to use the settings in {DEFAULT_DIR}, run this as root or as the server's user"));
+        }
+        None
+    }
+
     /// All settings of the route's `zoo.cfg`; `None` if the route doesn't come from one.
     ///
     /// # Errors
@@ -245,7 +256,12 @@ pub fn operated_dir() -> Option<&'static Path> {
 
 /// Reads a `zoo.cfg`, or the one in a directory.
 pub fn endpoints(path: &Path) -> Result<Endpoints, RouteError> {
-    Ok(Endpoints::read(path)?)
+    Endpoints::read(path).map_err(|error| match &error {
+        ConfigError::Unreadable { error: cause, .. } if cause.kind() == ErrorKind::PermissionDenied => {
+            RouteError::Denied(error)
+        }
+        _ => RouteError::Config(error),
+    })
 }
 
 /// TLS for the port of a server's `zoo.cfg` that has these stores.

@@ -4,12 +4,20 @@ use super::failure::Failure;
 use crate::client::Options;
 use crate::client::remedy::for_access;
 use crate::client::route::Route;
+use zebu_client::client::RequestError;
 use zebu_protocol::error::ZkError;
 
 /// Adds the remedy to a failure of a session with these options, if there is one.
 pub fn add(failure: Failure, options: &Options, route: &Route) -> Failure {
     if let Some(remedy) = failure.error().and_then(|error| for_access(error, options, route)) {
         return failure.with_note(remedy);
+    }
+
+    if matches!(failure, Failure::NoAnswer(RequestError::NotServed, _))
+        && options.to == route.servers
+        && let Some(advice) = route.advice()
+    {
+        return failure.with_note(advice);
     }
 
     let remedy = match failure.error() {

@@ -1,6 +1,6 @@
 //! Why `zebu member` has failed, and what to do about it.
 
-use crate::client::route::{RouteError, Who};
+use crate::client::route::{Route, RouteError, Who};
 use crate::setup::join_file::JoinFileError;
 use std::io;
 use std::path::PathBuf;
@@ -21,6 +21,8 @@ pub enum MemberError {
     Runtime(io::Error),
     #[error("no server answers ({0}); start one, or name it with -s")]
     NoServer(String),
+    #[error("{0}; {1}")]
+    Advised(Box<MemberError>, String),
     #[error("no server tells the members ({0}); give -s a member's zoo.cfg")]
     MembersUnknown(String),
     #[error("no server opens a session ({0}); check the login and the options for TLS")]
@@ -137,6 +139,21 @@ pub enum MemberError {
 }
 
 impl MemberError {
+    /// Adds the advice of the route, if the route may be the cause.
+    pub fn with_advice(self, route: &Route) -> MemberError {
+        let is_about_route = matches!(
+            self,
+            MemberError::NoServer(_)
+                | MemberError::MembersUnknown(_)
+                | MemberError::NoPermission(_)
+                | MemberError::NeedsConfig
+        );
+        match route.advice() {
+            Some(advice) if is_about_route => MemberError::Advised(self.into(), advice),
+            Some(_) | None => self,
+        }
+    }
+
     pub fn exit_code(&self) -> ExitCode {
         match self {
             MemberError::Route(error) => error.exit_code(),

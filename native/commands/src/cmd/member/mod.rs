@@ -140,5 +140,5 @@ fn execute(action: &Action) -> Result<Report, MemberError> {
     });
     // The lookup of a host name may still be waiting.
     runtime.shutdown_background();
-    result
+    result.map_err(|error| error.with_advice(&route))
 }

@@ -202,7 +202,9 @@ impl Work<'_> {
                 // A connection without an event of the recipe.
                 WorkEvent::NoServer if self.drive.was_connected() => {}
                 WorkEvent::NoServer => {
-                    return Err(format!("no server could be reached: {}", self.drive.connect_errors().join("; ")));
+                    let mut reasons = self.drive.connect_errors();
+                    reasons.extend(self.route.advice());
+                    return Err(format!("no server could be reached: {}", reasons.join("; ")));
                 }
             }
             if self.drive.state() == ClientState::AuthFailed {

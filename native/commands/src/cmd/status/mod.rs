@@ -148,6 +148,12 @@ async fn report(asker: Asker<'_>, args: &Args) -> Result<Answer, Failure> {
         };
 
         let is_open = print(&reply, args).map_err(Failure::Output)?;
+        if !health::has_any_answer(&reply.roster)
+            && let Some(advice) = asker.inquiry.route.advice()
+        {
+            say_error!("zebu status: {advice}");
+        }
+
         match args.watch {
             Some(seconds) if is_open => tokio::time::sleep(Duration::from_secs(seconds)).await,
             _ => return Ok(reply.answer),
