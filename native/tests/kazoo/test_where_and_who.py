@@ -211,6 +211,14 @@ class WhereAndWho(EnsembleTest):
         ]:
             self.assertIn(remedy, self.zebu("recipe", "-s", server.address, *options, "lock", "/lock", code=1))
 
+    @needs_namespaces
+    def test_a_directory_that_is_taken_for_a_host_gets_a_hint(self):
+        folder = self.start({}).folder
+        beside = [*NO_NETWORK, "env", "-C", folder.parent]
+        for word in folder.name, f"{folder.name}/", f"{folder.name}/data":
+            for command in ["status"], ["member", "list"]:
+                self.assertIn(f"write ./{folder.name}/zoo.cfg", self.zebu(*command, "-s", word, code=1, under=beside))
+
     def test_a_denied_backup_names_the_cause(self):
         server = self.start({})
         backup = ("backup", server.folder / "backup", "-s")

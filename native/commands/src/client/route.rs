@@ -196,7 +196,16 @@ impl Route {
         if self.is_default && login.is_err_and(|error| error.kind() == ErrorKind::PermissionDenied) {
             return Some(format!("to use the settings in {DEFAULT_DIR}, run this as root or as the server's user"));
         }
-        None
+
+        let [HostPort { host, .. }] = &self.servers.hosts[..] else { return None };
+        if self.is_default || self.endpoints.is_some() {
+            return None;
+        }
+        let mut below = String::from("/zoo.cfg");
+        self.servers.chroot.to_server(&mut below);
+        let files = [format!("./{host}{below}"), format!("./{host}/zoo.cfg")];
+        let file = files.into_iter().find(|file| Path::new(file).is_file())?;
+        Some(format!("{host} was taken for a host; for the directory, write {file}"))
     }
 
     /// All settings of the route's `zoo.cfg`; `None` if the route doesn't come from one.
