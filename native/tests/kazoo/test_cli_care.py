@@ -262,6 +262,10 @@ def test_the_operators_login_is_announced_and_stays_with_its_servers(stack, ense
     assert "digest: super" not in sh.script(f"connect {ensemble[1].address}", "whoami")
 
 
+def test_connect_does_not_take_a_directory_for_a_host(sh):
+    assert "start another shell with -s ./s" in sh.bad("connect", "./s")
+
+
 def test_errors_name_a_remedy(sh):
     sh.good("create", "/mine", "x", f"digest:{ANN}:cdrwa")
     for line, start_of_zkcli, remedy in [

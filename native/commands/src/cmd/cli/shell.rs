@@ -14,12 +14,12 @@ use super::table::{self, Name};
 use super::values::wrong;
 use super::words::{self, Word};
 use crate::client::Options;
-use crate::client::route::{Route, Who};
+use crate::client::route::{Route, Target, Who};
 use crate::output::say_error;
 use serde_json::{Value, json};
 use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
-use zebu_client::client::HostPort;
+use zebu_client::client::{ConnectString, HostPort};
 use zebu_protocol::error::ZkError;
 
 /// How often a command that waits for events looks at its session.
@@ -391,8 +391,7 @@ impl Shell {
     async fn connect(&mut self, parsed: &Parsed) -> Result<Output, Failure> {
         let mut options = self.session.options.clone();
         if let Some(text) = parsed.arg(0) {
-            options.to =
-                text.parse().map_err(|error: zebu_client::client::HostError| Failure::Rule(error.to_string()))?;
+            options.to = addresses(text)?;
             self.route.is_default = false;
         }
         self.keep_operator_at_home(&mut options);
@@ -436,6 +435,17 @@ impl Shell {
     pub fn prompt(&self) -> String {
         let state = self.session.state().name();
         format!("[zk: {}({state}) {}] ", self.session.options.to, self.history.len())
+    }
+}
+
+/// The argument of `connect`.
+fn addresses(text: &str) -> Result<ConnectString, Failure> {
+    match text.parse::<Target>() {
+        Ok(Target::Addresses(servers)) => Ok(servers),
+        Ok(Target::Config(_)) => {
+            Err(Failure::Rule(format!("connect takes addresses; for a zoo.cfg, start another shell with -s {text}")))
+        }
+        Err(error) => Err(Failure::Rule(error.to_string())),
     }
 }
 
