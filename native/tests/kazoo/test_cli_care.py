@@ -237,7 +237,7 @@ def test_a_terminal_asks_first(sh):
         terminal.type("\x1b[200~setAcl /a world:anyone:r\ndelete /a\x1b[201~\n")
         terminal.expect(r"only a superuser(?s:.*)\[y/N\] ")
         terminal.type(refusal)
-        terminal.expect("nothing was sent")
+        terminal.expect("nothing was sent, and any lines that were pasted after it are dropped")
         assert permissions() == 31
 
     terminal.expect(r"4\] ")

@@ -113,7 +113,7 @@ fn run_line(
 
     let reason = match &result {
         None => "interrupted; requests that were sent may still be executed",
-        Some(LineResult::Unconfirmed(_)) => "nothing was sent",
+        Some(LineResult::Unconfirmed(_)) => "nothing was sent, and any lines that were pasted after it are dropped",
         Some(LineResult::Done | LineResult::Failed | LineResult::Nothing | LineResult::Quit) => return Ok(result),
     };
     shell.fail("", &Failure::Rule(reason.into()));
