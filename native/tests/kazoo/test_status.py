@@ -106,8 +106,11 @@ class Members(StatusTest):
             server.host = "127.0.0.2"
         leader, (first, second) = self.ensemble.start().leader(), self.ensemble.followers()
 
-        for server in (leader, first):
-            wait_for("all are present", lambda server=server: zebu("status", server.address, "--all").returncode == 0)
+        wait_for("all are present", lambda: zebu("status", leader.address, "--all").returncode == 0)
+        # Between two followers, nothing would show that one of them is frozen.
+        expected = {leader.id: "present", first.id: "present", second.id: "unknown"}
+        wait_for("the follower can't tell", lambda: states(first.address) == expected)
+        self.assertEqual(zebu("status", first.address, "--all").returncode, 3)
         second.kill()
         expected = {leader.id: "present", first.id: "present", second.id: "missing"}
         for server in (leader, first):

@@ -18,7 +18,8 @@ pub enum Presence {
     Serves,
     /// It can't be asked, but it is the leader, or the leader has it in sync.
     InSync,
-    /// It can't be asked, but this server has a leader and an election connection with it.
+    /// It can't be asked, but this server has a leader and an election connection with it. That proves little: the
+    /// connection is idle, and stays open while the member is frozen or has no leader.
     ConnectedTo(ServerId),
     /// It answers, but has no leader, is cut off from it, or has stepped aside.
     Idle,
@@ -36,8 +37,9 @@ impl Presence {
     /// Whether it works with the leader now.
     pub fn is_present(self) -> bool {
         match self {
-            Presence::Serves | Presence::InSync | Presence::ConnectedTo(_) => true,
-            Presence::Idle
+            Presence::Serves | Presence::InSync => true,
+            Presence::ConnectedTo(_)
+            | Presence::Idle
             | Presence::NotWithLeader
             | Presence::UnreachedBy(_)
             | Presence::Down
@@ -47,7 +49,12 @@ impl Presence {
 
     /// Whether it is known not to work with a leader now.
     pub fn is_missing(self) -> bool {
-        !self.is_present() && self != Presence::Unknown
+        !self.has_contact() && self != Presence::Unknown
+    }
+
+    /// Whether it is present, or at least connected to a server that is.
+    pub fn has_contact(self) -> bool {
+        self.is_present() || matches!(self, Presence::ConnectedTo(_))
     }
 }
 

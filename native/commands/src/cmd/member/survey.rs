@@ -81,7 +81,7 @@ impl Survey {
 
     /// Whether a member is known to run, with or without a leader.
     pub fn runs(&self, id: ServerId) -> bool {
-        self.is_present(id) || self.0.members.get(&id).is_some_and(|member| member.presence == Presence::Idle)
+        self.0.members.get(&id).is_some_and(|member| member.presence.has_contact() || member.presence == Presence::Idle)
     }
 
     /// Each address with its answer, the given ones first.

@@ -188,7 +188,7 @@ impl Inquiry<'_> {
         Some(match member.status.as_ref()? {
             Ok(_) => Ok(Contact::at(member.address.clone()?, self.route.tls.clone())),
             // The other servers have it, so only the way from here is closed.
-            Err(StatusError::Connect(_)) if member.presence.is_present() => Err(Concern::NoAnswer),
+            Err(StatusError::Connect(_)) if member.presence.has_contact() => Err(Concern::NoAnswer),
             Err(error) => Err(concern_of(error)),
         })
     }

@@ -103,7 +103,6 @@ impl<'a> Row<'a> {
         let hearsay = match self.presence {
             Some(Presence::InSync) if self.is_leader => Some("it leads".to_string()),
             Some(Presence::InSync) => Some("it is in sync with the leader".to_string()),
-            Some(Presence::ConnectedTo(other)) => Some(format!("server {other} is connected to it")),
             _ => None,
         };
 
@@ -123,6 +122,9 @@ impl<'a> Row<'a> {
             Some(Presence::NotWithLeader) => format!("missing: it is not in sync with the leader ({obstacle})"),
             Some(Presence::UnreachedBy(other)) => format!("missing: server {other} can't reach it ({obstacle})"),
             Some(Presence::Down) => format!("missing: {obstacle}"),
+            Some(Presence::ConnectedTo(other)) => {
+                format!("unknown: server {other} is connected to it, but it can't be asked from here ({obstacle})")
+            }
             _ => format!("unknown: it can't be asked from here ({obstacle})"),
         }
     }

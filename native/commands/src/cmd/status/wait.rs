@@ -126,8 +126,13 @@ fn obstacle(question: Question<'_>, reply: &Reply) -> Obstacle {
     let rows = row::all(roster);
     let awaited: Vec<_> = rows.iter().filter_map(|row| awaited_server(question, row)).collect();
     let text = if awaited.is_empty() { summary_in_one_line(roster) } else { awaited.join(", and for ") };
-    let is_stuck = reply.answer == Answer::Unknown && roster.unknown().iter().any(|id| is_untraceable(*id, roster));
+    let is_stuck = reply.answer == Answer::Unknown && roster.unknown().iter().any(|id| is_out_of_reach(*id, roster));
     Obstacle { text, remedy: if is_stuck { Some(LIST_ALL) } else { None } }
+}
+
+/// Whether a member that doesn't answer here would not do so later either.
+fn is_out_of_reach(id: ServerId, roster: &Roster) -> bool {
+    roster.members.get(&id).is_some_and(|member| member.presence.has_contact()) || is_untraceable(id, roster)
 }
 
 /// Whether a member would not be found even if it served. The given servers have a leader, but can't tell the member's
@@ -155,11 +160,10 @@ fn mistaken_address(roster: &Roster) -> Option<Obstacle> {
 /// What to do if the verdict lacks evidence from a member that waiting won't make answer here.
 fn remedy_for(verdict: &StopVerdict, roster: &Roster) -> Option<&'static str> {
     let StopVerdict::Unchecked(findings) = verdict else { return None };
-    let is_out_of_reach = |finding: &ServerConcern| {
-        let works_or_hides = roster.present().contains(&finding.server) || is_untraceable(finding.server, roster);
-        matches!(finding.concern, Concern::NotFound | Concern::NoAnswer) && works_or_hides
+    let is_lasting = |finding: &ServerConcern| {
+        matches!(finding.concern, Concern::NotFound | Concern::NoAnswer) && is_out_of_reach(finding.server, roster)
     };
-    if findings.iter().any(is_out_of_reach) { Some(LIST_ALL) } else { None }
+    if findings.iter().any(is_lasting) { Some(LIST_ALL) } else { None }
 }
 
 /// `None` if the question doesn't wait for this server.
