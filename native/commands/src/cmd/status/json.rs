@@ -23,6 +23,7 @@ pub fn of(roster: &Roster) -> Value {
         "members": null,
         "leaderId": roster.leader,
         "survivesOneFailure": match roster.margin() {
+            Margin::Spare if row::leaders(&row::all(roster)).len() > 1 => None,
             Margin::Spare => Some(true),
             Margin::NoQuorum if roster.may_have_unseen_quorum() => None,
             Margin::NoSpare | Margin::NoQuorum => Some(false),

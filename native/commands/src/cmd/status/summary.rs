@@ -95,6 +95,8 @@ fn members(roster: &Roster) -> Option<String> {
         Margin::NoQuorum => parts.push("the ensemble has no quorum".into()),
         Margin::NoSpare if missing.is_empty() => parts.push("one failure can stop the ensemble".into()),
         Margin::NoSpare => parts.push("one more failure can stop the ensemble".into()),
+        // The servers that serve don't work together.
+        Margin::Spare if row::leaders(&row::all(roster)).len() > 1 => {}
         Margin::Spare => parts.push(format!("the ensemble survives {}", survived_failures(roster))),
         Margin::Unknown => {}
     }

@@ -1,9 +1,10 @@
 use super::{health, json, summary, table};
-use crate::client::roster::{GivenServer, Roster};
+use crate::client::roster::{GivenServer, MemberStatus, Presence, Roster};
 use crate::client::server_status::{Role, ServerStatus, StatusError};
 use serde_json::json;
 use zebu_client::client::HostPort;
-use zebu_protocol::id::Epoch;
+use zebu_protocol::config::{Ensemble, MemberKind};
+use zebu_protocol::id::{Epoch, ServerId};
 
 fn server(role: Role, zxid: i64) -> Result<ServerStatus, StatusError> {
     Ok(ServerStatus::example(role, zxid))
@@ -59,6 +60,26 @@ fn the_summary_names_a_standalone_or_read_only_server_among_others() {
         let summary = summary::of(&roster(vec![server(role, 1), server(Role::Leader, 1)]), true);
         assert!(summary.contains(&format!("the leader is zk:2. {expected}")), "{summary}");
     }
+}
+
+#[test]
+fn an_ensemble_with_two_leaders_is_not_said_to_survive_a_failure() {
+    let mut roster = roster(vec![server(Role::Leader, 1), server(Role::Leader, 2)]);
+    roster.ensemble = Ensemble::parse("server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2").ok();
+    for id in 1..=3 {
+        let member = MemberStatus {
+            kind: MemberKind::Participant,
+            host: None,
+            address: None,
+            status: None,
+            sought_at: None,
+            epoch: None,
+            presence: Presence::InSync,
+        };
+        roster.members.insert(ServerId(id), member);
+    }
+    assert!(!summary::of(&roster, true).contains("survives"));
+    assert_eq!(json::of(&roster)["survivesOneFailure"], json!(null));
 }
 
 #[test]
