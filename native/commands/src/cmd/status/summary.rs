@@ -3,7 +3,7 @@
 use super::health;
 use super::row::{self, Row};
 use crate::client::roster::{Margin, Presence, Roster};
-use crate::client::server_status::Role;
+use crate::client::server_status::{Role, StatusError};
 use std::collections::BTreeSet;
 use zebu_protocol::id::ServerId;
 
@@ -51,6 +51,11 @@ fn remarks(row: &Row<'_>, roster: &Roster, servers: usize) -> Vec<String> {
         remarks.push(format!("{name} is standalone, so it shares no data with the others"));
     } else if row.id.is_some() && row.presence.is_none() && roster.ensemble.is_some() {
         remarks.push(format!("{name} is no member of this ensemble: it was removed, or has not been added"));
+    } else if row.presence == Some(Presence::Idle)
+        && row.status == Some(&Err(StatusError::NotServing))
+        && roster.leader.is_some()
+    {
+        remarks.push(format!("{name} has not joined the leader; if that lasts, its log says why"));
     }
 
     let Some(status) = row.serving() else { return remarks };

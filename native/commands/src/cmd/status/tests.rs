@@ -10,6 +10,18 @@ fn server(role: Role, zxid: i64) -> Result<ServerStatus, StatusError> {
     Ok(ServerStatus::example(role, zxid))
 }
 
+fn member(presence: Presence) -> MemberStatus {
+    MemberStatus {
+        kind: MemberKind::Participant,
+        host: None,
+        address: None,
+        status: None,
+        sought_at: None,
+        epoch: None,
+        presence,
+    }
+}
+
 /// Servers that don't tell their members.
 fn roster(servers: Vec<Result<ServerStatus, StatusError>>) -> Roster {
     let given = (1..).zip(servers).map(|(port, status)| {
@@ -67,19 +79,19 @@ fn an_ensemble_with_two_leaders_is_not_said_to_survive_a_failure() {
     let mut roster = roster(vec![server(Role::Leader, 1), server(Role::Leader, 2)]);
     roster.ensemble = Ensemble::parse("server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2").ok();
     for id in 1..=3 {
-        let member = MemberStatus {
-            kind: MemberKind::Participant,
-            host: None,
-            address: None,
-            status: None,
-            sought_at: None,
-            epoch: None,
-            presence: Presence::InSync,
-        };
-        roster.members.insert(ServerId(id), member);
+        roster.members.insert(ServerId(id), member(Presence::InSync));
     }
     assert!(!summary::of(&roster, true).contains("survives"));
     assert_eq!(json::of(&roster)["survivesOneFailure"], json!(null));
+}
+
+#[test]
+fn the_summary_points_to_the_log_of_a_member_that_stays_out() {
+    let mut roster = roster(vec![Err(StatusError::NotServing), server(Role::Leader, 1)]);
+    roster.given[0].id = Some(ServerId(1));
+    roster.members.insert(ServerId(1), member(Presence::Idle));
+    roster.leader = Some(ServerId(2));
+    assert!(summary::of(&roster, false).contains("zk:1 has not joined the leader"));
 }
 
 #[test]
