@@ -310,6 +310,7 @@ class WhereAndWho(EnsembleTest):
             host = as_etc_zebu(self.start(settings).folder)
             self.assertNotIn("operator", self.zebu("cli", "whoami", under=host))
             self.assertIn("with -s /etc/zebu", self.zebu("cli", "ls", "/", code=1, under=host))
+            self.zebu("cli", "ls", "/", "-s", "/etc/zebu", under=host)
             self.zebu("recipe", "lock", "/lock", "--", "true", code=1, under=host)
 
     @needs_namespaces

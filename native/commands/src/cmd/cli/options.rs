@@ -6,6 +6,7 @@ use super::table::{self, ShellCommand};
 use super::words;
 use crate::output::say_error;
 use std::ffi::OsString;
+use std::path::Path;
 use zebu_client::client::{ConnectString, access};
 
 /// The long options of `zkCli.sh`. clap would read `-server` as `-s erver`.
@@ -106,7 +107,8 @@ fn take_options(
 /// Many commands have a flag `-s` of their own. It names the server unless zkCli would accept the line as it is.
 fn take_server(line: &mut Vec<String>) -> Option<Found> {
     let flags = line.iter().take_while(|word| *word != "--").count();
-    let is_server = |word: &str| !word.starts_with(['/', '-']) && word.parse::<ConnectString>().is_ok();
+    let is_server =
+        |word: &str| is_config(word) || (!word.starts_with(['/', '-']) && word.parse::<ConnectString>().is_ok());
     let at = line[..flags].windows(2).rposition(|pair| pair[0] == "-s" && is_server(&pair[1]))?;
 
     let mut without = line.clone();
@@ -114,7 +116,7 @@ fn take_server(line: &mut Vec<String>) -> Option<Found> {
     let is_address = words[1].contains([':', ',', '.']) || words[1] == "localhost";
     let is_unknown_to_zkcli = line[..flags].iter().any(|word| word == "-p");
     if is_valid(line) && !(is_address && is_unknown_to_zkcli) {
-        if is_address {
+        if is_address || (is_config(&words[1]) && is_valid(&without)) {
             say_error!("-s is a flag of {0} here, and {1} is data; for a server, write -s {1} {0}", line[0], words[1]);
         }
         return None;
@@ -124,6 +126,12 @@ fn take_server(line: &mut Vec<String>) -> Option<Found> {
         *line = without;
         Found { words, is_server: true }
     })
+}
+
+/// Whether a word is the absolute path of a `zoo.cfg` or of its directory, although it looks like that of a znode.
+fn is_config(word: &str) -> bool {
+    let path = Path::new(word);
+    path.has_root() && (path.join("zoo.cfg").exists() || (word.ends_with(".cfg") && path.exists()))
 }
 
 fn is_valid(line: &[String]) -> bool {
