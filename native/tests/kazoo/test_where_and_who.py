@@ -9,6 +9,8 @@ import urllib.request
 
 from backups import ADMIN, admin_port
 from certificates import Authority, as_pkcs12
+from cryptography import x509
+from cryptography.x509.oid import ExtendedKeyUsageOID
 from ensemble import PATIENCE, Ensemble, EnsembleTest, wait_for
 from kazoo.security import make_digest_acl_credential
 
@@ -218,6 +220,14 @@ class WhereAndWho(EnsembleTest):
         for word in folder.name, f"{folder.name}/", f"{folder.name}/data":
             for command in ["status"], ["member", "list"]:
                 self.assertIn(f"write ./{folder.name}/zoo.cfg", self.zebu(*command, "-s", word, code=1, under=beside))
+
+    def test_a_certificate_only_for_servers_is_not_shown_where_none_is_needed(self):
+        server = self.start(ONLY_TLS | {"ssl.clientAuth": "want", "enforce.auth.enabled": "false"})
+        store = self.authority.store("server", critical=[x509.ExtendedKeyUsage([ExtendedKeyUsageOID.SERVER_AUTH])])
+        (server.folder / "server.p12").write_bytes(as_pkcs12(store, "store"))
+        server.stop()
+        server.start()
+        self.zebu("status", server.config, "--wait=20")
 
     def test_a_denied_backup_names_the_cause(self):
         server = self.start({})

@@ -93,6 +93,11 @@ pub fn tls(stores: &Stores, host: &str, access: &Access) -> Result<ClientTls, St
 
     let Some(key_store) = &stores.key else { return Ok(given) };
     match given.with_key_store(key_store, access.ca.is_none()) {
+        // A server that only wants a certificate still refuses one that is not made for clients.
+        Ok(mut tls) if !stores.needs_certificate && access.identity.is_none() && tls.problem().is_some() => {
+            tls.forget_identity();
+            Ok(tls)
+        }
         Ok(tls) => Ok(tls),
         Err(error) if stores.needs_certificate && access.identity.is_none() => Err(StoresError::Certificate(error)),
         // Most users may not read the server's key, and here they don't need it.

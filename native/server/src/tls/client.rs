@@ -93,6 +93,11 @@ impl ClientTls {
         Ok(tls)
     }
 
+    /// Shows no certificate from now on.
+    pub fn forget_identity(&mut self) {
+        self.identity = None;
+    }
+
     /// Why servers would refuse the client's certificate. This is no error, since a server may not ask for it.
     pub fn problem(&self) -> Option<Problem> {
         Trial { identity: self.identity.as_ref()?, builders: &self.builders }.with_strangers(Role::Client)

@@ -66,6 +66,10 @@ impl ClientTls {
         match *self {}
     }
 
+    pub fn forget_identity(&mut self) {
+        match *self {}
+    }
+
     pub fn problem(&self) -> Option<Problem> {
         match *self {}
     }
