@@ -54,7 +54,7 @@ def test_every_command_that_reads_or_changes_many_znodes(start, paths):
 
     assert f"existing count:{len(paths) + 1}" in sh.good("setquota", "-n", 10, "/flood").decode()
     assert sh.json("listquota", "/flood")["used"] == {"count": len(paths) + 1, "bytes": len(paths)}
-    assert sh.json("setAcl", "-R", "/flood", "world:anyone:rd")["changed"] == len(paths) + 1
+    assert sh.json("setAcl", "-R", "/flood", "world:anyone:rda")["changed"] == len(paths) + 1
     assert sh.client.exists(paths[-1]).aversion == 1
     assert sh.json("deleteall", "/flood", "-b", 10**9)["deleted"] == len(paths) + 1
     assert not sh.client.exists("/flood")
