@@ -10,6 +10,7 @@ mod next_steps;
 mod own_member;
 mod place;
 mod plan;
+mod predecessor;
 #[cfg(test)]
 mod tests;
 
@@ -20,6 +21,7 @@ use crate::setup::join_file::JoinFile;
 use error::InitError;
 use place::Place;
 use plan::Plan;
+use predecessor::Predecessor;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
@@ -57,7 +59,7 @@ fn execute(args: &Args) -> Result<Report, InitError> {
         None => founding::join_file(args)?,
     };
     let place = Place::find(args)?;
-    let mut plan = Plan::new(args, shared)?;
+    let mut plan = Plan::new(args, shared, &Predecessor::of(args, &place))?;
     // Without files from elsewhere nothing can be wrong, and no temporary directory is needed.
     if args.join.is_some() || args.secure {
         plan.try_out(args, &place.dir)?;

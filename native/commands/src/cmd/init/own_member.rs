@@ -88,22 +88,28 @@ fn addresses(host: &str) -> Vec<IpAddr> {
     (host, 0).to_socket_addrs().into_iter().flatten().map(|address| address.ip()).collect()
 }
 
+/// The client port in this server's own line.
+fn listed_port(own: Option<&OwnMember>) -> Option<u16> {
+    let line = &own?.line;
+    line.client.as_ref().or(line.secure.as_ref()).map(|(_, port)| *port)
+}
+
+/// Refuses the ports of a join file on a host where another member probably has them.
+pub fn require_own_ports(settings: &ConfigText, args: &Args, own: Option<&OwnMember>) -> Result<(), InitError> {
+    let has_admin_port = settings.get("admin.enableServer") != Some("false");
+    let lacks_port = args.client_port.or(listed_port(own)).is_none() || (has_admin_port && args.admin_port.is_none());
+    match own.and_then(OwnMember::neighbour) {
+        Some(neighbour) if args.join.is_some() && lacks_port => Err(InitError::NeedsPorts(neighbour.0)),
+        Some(_) | None => Ok(()),
+    }
+}
+
 /// Puts this server's ports into the settings, and checks that it can open them all.
 pub fn set_ports(settings: &mut ConfigText, args: &Args, own: Option<&OwnMember>) -> Result<(), InitError> {
-    let listed = own.and_then(|own| own.line.client.as_ref().or(own.line.secure.as_ref())).map(|(_, port)| *port);
-    let has_admin_port = settings.get("admin.enableServer") != Some("false");
-    let lacks_port = args.client_port.or(listed).is_none() || (has_admin_port && args.admin_port.is_none());
-    if let Some(neighbour) = own.and_then(OwnMember::neighbour)
-        && args.join.is_some()
-        && lacks_port
-    {
-        return Err(InitError::NeedsPorts(neighbour.0));
-    }
-
     if let Some(port) = args.admin_port {
         settings.set("admin.serverPort", &port.to_string());
     }
-    match (args.client_port, listed) {
+    match (args.client_port, listed_port(own)) {
         (Some(given), Some(listed)) if given != listed => return Err(InitError::ListedClientPort(listed)),
         (Some(given), None) => {
             let key = if settings.get("clientPort").is_some() { "clientPort" } else { "secureClientPort" };

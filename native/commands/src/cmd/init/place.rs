@@ -33,6 +33,7 @@ pub struct Place {
     pub data_dir: PathBuf,
     pub log_dir: Option<PathBuf>,
     pub before: Before,
+    pub old_config: Option<ConfigText>,
     pub has_data: bool,
 }
 
@@ -63,7 +64,7 @@ impl Place {
             return Err(InitError::Running(data_dir));
         }
         let used = dir_with_data(&folders)?;
-        let place = Place { has_data: used.is_some(), dir, data_dir, log_dir, before };
+        let place = Place { has_data: used.is_some(), dir, data_dir, log_dir, before, old_config: old };
         if let Some(data) = used
             && !place.may_keep_data(args)
         {

@@ -2,8 +2,9 @@
 
 use super::args::Args;
 use super::error::InitError;
-use super::own_member::{OwnMember, set_ports};
+use super::own_member::{OwnMember, require_own_ports, set_ports};
 use super::place::absolute;
+use super::predecessor::Predecessor;
 use crate::setup::certificates::{DAYS, Trial};
 use crate::setup::files::{self, Readers};
 use crate::setup::join_file::JoinFile;
@@ -26,9 +27,13 @@ pub struct Plan {
 
 impl Plan {
     /// Makes the files of one server from what all of them share.
-    pub fn new(args: &Args, shared: JoinFile) -> Result<Plan, InitError> {
+    pub fn new(args: &Args, shared: JoinFile, predecessor: &Predecessor) -> Result<Plan, InitError> {
         let own = OwnMember::find(args, &shared)?;
         let mut plan = Plan { setup: shared, own, warnings: Vec::new() };
+        predecessor.keep_ports(&mut plan.setup.settings);
+        if !predecessor.has_ports() {
+            require_own_ports(&plan.setup.settings, args, plan.own.as_ref())?;
+        }
         set_ports(&mut plan.setup.settings, args, plan.own.as_ref())?;
 
         let is_first_of_several = plan.own.as_ref().is_some_and(|own| own.id.0 == 1 && !own.others.is_empty());
@@ -41,7 +46,8 @@ impl Plan {
             plan.setup.settings.set("sessionSecretFile", &absolute(file)?.to_string_lossy());
         }
         plan.check_own_name();
-        plan.add_key_store(args)?;
+        plan.add_key_store(args, predecessor)?;
+        plan.warnings.extend(predecessor.lost_settings(&plan.setup));
         Ok(plan)
     }
 
@@ -56,7 +62,7 @@ impl Plan {
         }
     }
 
-    fn add_key_store(&mut self, args: &Args) -> Result<(), InitError> {
+    fn add_key_store(&mut self, args: &Args, predecessor: &Predecessor) -> Result<(), InitError> {
         let flags = &args.certificate;
         if !self.setup.has_tls() {
             let has_flags = flags.cert.is_some() || !flags.host_name.is_empty();
@@ -65,7 +71,10 @@ impl Plan {
 
         let key_store = match flags.own_key_store()? {
             Some(key_store) => key_store,
-            None => flags.issue(&self.authority()?, self.host_names()?, DAYS)?,
+            None => {
+                let names = [self.host_names()?, predecessor.host_names.clone()].concat();
+                flags.issue(&self.authority()?, names, DAYS)?
+            }
         };
         self.setup.files.insert(names::KEY_STORE.into(), key_store.into());
         Ok(())

@@ -25,7 +25,9 @@ fn join(dir: &Path, file: &Path, options: &str) -> Result<String, String> {
 fn init_with(dir: &Path, options: Vec<PathBuf>) -> Result<String, String> {
     let line =
         Line::try_parse_from(["init".into(), dir.into()].into_iter().chain(options)).map_err(|e| e.to_string())?;
-    execute(&line.args).map(|report| report.text).map_err(|error| error.to_string())
+    execute(&line.args)
+        .map(|report| format!("{}\n{}", report.warnings.join("\n"), report.text))
+        .map_err(|error| error.to_string())
 }
 
 fn load(dir: &Path) -> ZooCfg {
@@ -156,6 +158,24 @@ fn only_a_server_without_data_is_replaced_and_its_old_files_are_kept() {
 
     add_data(dir.path());
     assert!(init(dir.path(), "--replace").expect_err("refused").contains("zebu data reset --discard"));
+}
+
+#[cfg(feature = "tls")]
+#[test]
+fn a_host_that_joins_again_keeps_its_ports_and_names_and_hears_of_other_changes() {
+    let root = tempfile::tempdir().expect("a directory");
+    let (first, second) = (root.path().join("first"), root.path().join("second"));
+    init(&first, &format!("{THREE} --id 1 --secure")).expect("written");
+    let file = first.join("ensemble.join");
+    join(&second, &file, "--id 2 --client-port 2182 --host-name zk.example.com").expect("written");
+    let text = fs::read_to_string(second.join("zoo.cfg")).expect("readable");
+    fs::write(second.join("zoo.cfg"), text + "snapCount=5000\n").expect("written");
+
+    let output = join(&second, &file, "--id 2 --replace").expect("replaced");
+    assert!(output.contains("other values than the join file for snapCount;"), "{output}");
+    let secure = load(&second).secure.expect("TLS");
+    let hosts = zebu_server::tls::inspect::own_certificate(&secure.tls.key_store).expect("valid").hosts;
+    assert_eq!((secure.port, hosts.contains(&"zk.example.com".into())), (Some(2182), true));
 }
 
 #[test]
