@@ -64,6 +64,12 @@ impl OwnMember {
         !self.others.is_empty() && self.others.values().all(|line| is_local(&line.host))
     }
 
+    /// A warning for each other member whose name is unknown here. That is often a typing mistake.
+    pub fn unknown_others(&self) -> impl Iterator<Item = String> {
+        let unknown = self.others.iter().filter(|(_, line)| addresses(&line.host).is_empty());
+        unknown.map(|(id, line)| format!("server {id} has the name {}, which is unknown on this host", line.host))
+    }
+
     /// Why the server could not listen at its address. It may still be right, if the files are for another machine.
     pub fn doubt(&self) -> Option<String> {
         let (id, host) = (self.id, &self.line.host);

@@ -13,7 +13,7 @@ use std::path::Path;
 use tempfile::TempDir;
 use zebu_server::config_file::{JavaArgs, ZooCfg};
 use zebu_server::platform::usage;
-use zebu_server::support::files::FileError;
+use zebu_server::support::files::{FileError, folder_of};
 use zebu_server::tls::Authority;
 
 /// See the [module](self).
@@ -45,20 +45,32 @@ impl Plan {
             plan.setup.files.remove(names::SESSION_SECRET);
             plan.setup.settings.set("sessionSecretFile", &absolute(file)?.to_string_lossy());
         }
-        plan.check_own_name();
+        plan.check_names();
+        plan.check_audit_file();
         plan.add_key_store(args, predecessor)?;
         plan.warnings.extend(predecessor.lost_settings(&plan.setup));
         Ok(plan)
     }
 
-    fn check_own_name(&mut self) {
+    fn check_names(&mut self) {
         let Some(own) = &self.own else { return };
+        self.warnings.extend(own.unknown_others());
         if own.has_local_name_only() {
             self.setup.settings.set("quorumListenOnAllIPs", "true");
             let host = &own.line.host;
             self.warnings.push(format!("{host} is a loopback address here, so the server listens on all addresses"));
         } else if self.setup.settings.get("quorumListenOnAllIPs") != Some("true") {
             self.warnings.extend(own.doubt());
+        }
+    }
+
+    /// The server doesn't start without that directory, and only the operator knows which owner it needs.
+    fn check_audit_file(&mut self) {
+        let Some(file) = self.setup.settings.get("audit.file") else { return };
+        let dir = folder_of(Path::new(file));
+        if !dir.exists() {
+            self.warnings
+                .push(format!("audit.file needs the directory {}; create it for the server's user", dir.display()));
         }
     }
 

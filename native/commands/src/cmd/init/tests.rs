@@ -241,6 +241,22 @@ fn the_join_file_of_the_founders_needs_an_id_and_on_the_same_host_ports() {
 }
 
 #[test]
+fn what_the_server_would_miss_on_this_host_is_named() {
+    let root = tempfile::tempdir().expect("a directory");
+    let (first, file) = (root.path().join("first"), root.path().join("second.join"));
+    let output = init(&first, "-s 192.0.2.1,192.0.2.2,typo.invalid --id 1").expect("written");
+    assert!(output.contains("server 3 has the name typo.invalid, which is unknown"), "{output}");
+
+    let cfg = load(&first);
+    let mut second = JoinFile::for_member(&cfg, &cfg.ensemble, zebu_protocol::id::ServerId(2)).expect("readable");
+    second.settings.set("audit.enable", "true");
+    second.settings.set("audit.file", "/missing/audit.log");
+    fs::write(&file, second.text()).expect("written");
+    let output = join(&root.path().join("second"), &file, "").expect("written");
+    assert!(output.contains("audit.file needs the directory /missing;"), "{output}");
+}
+
+#[test]
 fn the_next_steps_name_the_other_servers() {
     let dir = tempfile::tempdir().expect("a directory");
     let out = init(&dir.path().join("it's"), "-s 192.0.2.1,192.0.2.2 --id 1").expect("written");
