@@ -3,6 +3,8 @@
 import json
 import os
 import pty
+import re
+import shlex
 import stat
 import subprocess
 import unittest
@@ -86,6 +88,16 @@ class MemberTest(EnsembleTest):
         self.init(server, "--join", "-", input=self.succeeds(result))
         self.assertIn(f"added server {server_id} ", result.stderr)
         return server
+
+    def follow(self, advice, server):
+        """Runs the indented commands that `zebu member add` has printed."""
+        ports = iter([server.client_port, server.admin_port])
+        for step in re.findall(r"^  zebu (.*)", advice, flags=re.M):
+            words = [server.folder if it == "DIR" else next(ports) if it == "PORT" else it for it in shlex.split(step)]
+            if words == ["serve", server.folder]:
+                server.start()
+            else:
+                self.succeeds(zebu(*words, cwd=self.ensemble.folder))
 
     def begin_load(self):
         """The writes go on through the whole test, but leave the processors to the servers."""
@@ -232,6 +244,13 @@ class Changes(MemberTest):
         third.folder = self.ensemble.folder / "replacement"
         self.init(third, "--join", file)
         self.ensemble.start()
+
+    def test_the_printed_steps_work_on_one_host(self):
+        (first,) = self.found(1)
+        second = self.new_server(2)
+        (self.ensemble.folder / "other place").mkdir()
+        self.follow(self.succeeds(self.member(first, "add", line(second), "-o", "other place/2.join")), second)
+        self.assertEqual(self.kinds(first), {1: "voter", 2: "voter"})
 
     def test_a_secure_standalone_server_grows(self):
         first = self.new_server(1)

@@ -5,6 +5,7 @@ use super::error::MemberError;
 use super::join_output::{JoinOutput, STDOUT};
 use super::name::{Address, InvalidAddress, Name};
 use super::new_line::{self, Wish};
+use super::next_steps::Setup;
 use super::report::{Report, titled};
 use super::survey::{Survey, hides_addresses};
 use super::{hosts, standalone};
@@ -203,7 +204,7 @@ pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, Member
     if is_growing {
         advise_restart(&mut report, &cfg, &changer.route.who);
     }
-    advise_next_steps(&mut report, &outcome, &survey);
+    advise_next_steps(&mut report, &outcome, &cfg, &survey).await;
     Ok(report)
 }
 
@@ -309,22 +310,10 @@ fn advise_restart(report: &mut Report, cfg: &ZooCfg, who: &Who) {
     ));
 }
 
-fn advise_next_steps(report: &mut Report, outcome: &Outcome, survey: &Survey) {
+async fn advise_next_steps(report: &mut Report, outcome: &Outcome, cfg: &ZooCfg, survey: &Survey) {
     let Outcome { plan, after, output, .. } = outcome;
-    let host = &plan.line.host;
     if plan.kind != PlanKind::New && survey.runs(plan.id) {
         report.note("That server is running. Stop it for good before another machine takes its place.".into());
     }
-
-    let mut steps = Vec::new();
-    if let Some(file) = output.name_of_copy() {
-        steps.push(format!("zebu init /etc/zebu --join {file}"));
-    }
-    steps.push("systemctl enable --now zebu".into());
-    if !after.is_voter(plan.id) {
-        steps.push(format!("zebu member promote {}", plan.id));
-    }
-
-    let place = if output.path().is_some() { "copy the file there, and run" } else { "run there after `zebu init`" };
-    report.note(format!("To set up {host}, {place}:\n  {}", steps.join("\n  ")));
+    report.note(Setup::of(plan.id, &plan.line, after, cfg).await.first_time(output));
 }

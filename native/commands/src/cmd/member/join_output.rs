@@ -6,7 +6,6 @@ use crate::setup::join_file::JoinFile;
 use std::io::{self, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 use zebu_server::config_file::read_text;
-use zebu_server::platform::user::shell_word;
 use zebu_server::support::files::folder_of;
 
 /// The value of `--output` for standard output.
@@ -49,11 +48,6 @@ impl JoinOutput {
             JoinOutput::Stdout => None,
             JoinOutput::File(path) => Some(path),
         }
-    }
-
-    /// The name of a copy in the working directory of the new host, for a command line.
-    pub fn name_of_copy(&self) -> Option<String> {
-        Some(shell_word(&self.path()?.file_name()?.to_string_lossy()))
     }
 }
 

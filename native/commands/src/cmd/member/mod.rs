@@ -8,6 +8,7 @@ mod join_output;
 mod list;
 mod name;
 mod new_line;
+mod next_steps;
 mod progress;
 mod promote;
 mod remove;
