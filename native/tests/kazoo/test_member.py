@@ -229,9 +229,11 @@ class Changes(MemberTest):
         first, second, third = self.found(3)
         moved = spare_line()
         self.fails(self.member(first, "add", moved, "--id", "3"), "add --move")
-        self.succeeds(self.member(first, "add", moved, "--id", "3", "--move"))
-        self.assertEqual(self.listed(first)[3]["address"], moved)
-        wait_for("all serve", lambda: all(member["serving"] for member in self.listed(first).values()))
+        for said in f"moved server 3 to {moved}\n", f"server 3 at {moved} is already a member\n":
+            self.assertEqual(self.succeeds(self.member(first, "add", moved, "--id", "3", "--move")), said)
+            self.assertEqual(self.listed(first)[3]["address"], moved)
+            wait_for("all serve", lambda: all(member["serving"] for member in self.listed(first).values()))
+        self.assertEqual(list(self.ensemble.folder.glob("*.join")), [])
 
         second.kill()
         third.kill()

@@ -79,7 +79,15 @@ struct Outcome {
     plan: Plan,
     before: Ensemble,
     after: Ensemble,
-    join_file: JoinFile,
+    /// `None` if nobody needs a join file.
+    handover: Option<Handover>,
+    /// Whether a server with this id runs.
+    is_running: bool,
+}
+
+/// A join file, and where it goes.
+struct Handover {
+    file: JoinFile,
     output: JoinOutput,
 }
 
@@ -88,10 +96,28 @@ impl Args {
         self.output.as_deref() == Some(Path::new(STDOUT))
     }
 
-    fn output_for(&self, plan: &Plan) -> Result<JoinOutput, MemberError> {
+    /// Whether the server just goes on with the files that it has.
+    fn needs_no_setup(&self, is_running: bool) -> bool {
+        is_running && self.may_move
+    }
+
+    fn handover(
+        &self,
+        cfg: &ZooCfg,
+        members: &Ensemble,
+        plan: &Plan,
+        is_running: bool,
+    ) -> Result<Option<Handover>, MemberError> {
+        require_real_hosts(members)?;
+        // Secrets are not left lying around without need.
+        if self.output.is_none() && self.needs_no_setup(is_running) {
+            return Ok(None);
+        }
+
         // Windows allows no colon in the name of a file.
         let default = || PathBuf::from(format!("{}.join", plan.line.host.replace(':', "-")));
-        JoinOutput::check(self.output.clone().unwrap_or_else(default))
+        let output = JoinOutput::check(self.output.clone().unwrap_or_else(default))?;
+        Ok(Some(Handover { file: JoinFile::for_member(cfg, members, plan.id)?, output }))
     }
 
     fn wish<'a>(&self, host: &'a str, cfg: &ZooCfg) -> Wish<'a> {
@@ -196,15 +222,20 @@ pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, Member
         return Ok(report);
     }
 
-    outcome.output.write(&outcome.join_file)?;
-    report.set("joinFile", outcome.output.path().map(|path| path.display().to_string()).into());
-    if let Some(path) = outcome.output.path() {
+    if let Some(Handover { file, output }) = &outcome.handover {
+        output.write(file)?;
+    }
+    let path = outcome.handover.as_ref().and_then(|handover| handover.output.path());
+    report.set("joinFile", path.map(|path| path.display().to_string()).into());
+    if let Some(path) = path {
         report.say(format!("wrote {}; it has the ensemble's secrets, so delete it after use", path.display()));
     }
     if is_growing {
         advise_restart(&mut report, &cfg, &changer.route.who);
     }
-    advise_next_steps(&mut report, &outcome, &cfg, &survey).await;
+    if !args.needs_no_setup(outcome.is_running) {
+        advise_setup(&mut report, &outcome, &cfg).await;
+    }
     Ok(report)
 }
 
@@ -224,10 +255,9 @@ async fn only_write_file(
         return Ok(None);
     };
 
-    require_real_hosts(&members)?;
-    let output = args.output_for(&plan)?;
-    let join_file = JoinFile::for_member(cfg, &members, plan.id)?;
-    Ok(Some(Outcome { plan, before: members.clone(), after: members, join_file, output }))
+    let is_running = survey.runs(plan.id);
+    let handover = args.handover(cfg, &members, &plan, is_running)?;
+    Ok(Some(Outcome { plan, before: members.clone(), after: members, handover, is_running }))
 }
 
 async fn reconfigure(args: &Args, cfg: &ZooCfg, changer: &mut Changer<'_>) -> Result<Outcome, MemberError> {
@@ -242,12 +272,11 @@ async fn reconfigure(args: &Args, cfg: &ZooCfg, changer: &mut Changer<'_>) -> Re
 
     let change = plan.change();
     let result = look.result_of(&change)?;
-    require_real_hosts(&result)?;
-    let output = args.output_for(&plan)?;
-    let join_file = JoinFile::for_member(cfg, &result, plan.id)?;
+    let is_running = look.survey.runs(plan.id);
+    let handover = args.handover(cfg, &result, &plan, is_running)?;
 
     let after = changer.make(&change, look).await?;
-    Ok(Outcome { plan, before, after, join_file, output })
+    Ok(Outcome { plan, before, after, handover, is_running })
 }
 
 async fn refuse_second_machine(plan: &Plan, members: &Ensemble, survey: &Survey) -> Result<(), MemberError> {
@@ -275,14 +304,12 @@ async fn edit_files(args: &Args, cfg: &ZooCfg, changer: &Changer<'_>) -> Result<
 
     let situation = Situation { members: before.clone(), conditions: BTreeMap::new() };
     let after = situation.result_of(&plan.change()).map_err(|refusal| error_for(refusal, &before))?;
-    require_real_hosts(&after)?;
-    let output = args.output_for(&plan)?;
-    let join_file = JoinFile::for_member(cfg, &after, plan.id)?;
+    let handover = args.handover(cfg, &after, &plan, false)?;
 
     if !changer.flags.dry_run && plan.kind != PlanKind::Listed {
         standalone::write_members(cfg, &after)?;
     }
-    Ok(Outcome { plan, before, after, join_file, output })
+    Ok(Outcome { plan, before, after, handover, is_running: false })
 }
 
 fn headline(outcome: &Outcome, is_dry_run: bool) -> String {
@@ -310,9 +337,9 @@ fn advise_restart(report: &mut Report, cfg: &ZooCfg, who: &Who) {
     ));
 }
 
-async fn advise_next_steps(report: &mut Report, outcome: &Outcome, cfg: &ZooCfg, survey: &Survey) {
-    let Outcome { plan, after, output, .. } = outcome;
-    if plan.kind != PlanKind::New && survey.runs(plan.id) {
+async fn advise_setup(report: &mut Report, outcome: &Outcome, cfg: &ZooCfg) {
+    let Outcome { plan, after, handover: Some(Handover { output, .. }), is_running, .. } = outcome else { return };
+    if *is_running {
         report.note("That server is running. Stop it for good before another machine takes its place.".into());
     }
     report.note(Setup::of(plan.id, &plan.line, after, cfg).await.first_time(output));
