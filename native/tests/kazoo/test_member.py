@@ -254,6 +254,32 @@ class Changes(MemberTest):
         self.follow(self.succeeds(self.member(first, "add", line(second), "-o", "other place/2.join")), second)
         self.assertEqual(self.kinds(first), {1: "voter", 2: "voter"})
 
+    def test_a_removal_is_undone_whether_the_server_runs_or_not(self):
+        self.found(3)
+        self.ensemble.client().create("/old")
+        stays, (_, removed) = self.ensemble.leader(), self.ensemble.followers()
+
+        def remove():
+            self.succeeds(self.member(stays, "remove", removed.id))
+            wait_for("it knows", lambda: "not a member any more" in self.member(removed, "add", stays.id).stderr)
+
+        remove()
+        self.assertIn("would add server 4 ", self.succeeds(self.member(stays, "add", spare_line(), "--dry-run")))
+        said = self.succeeds(self.member(stays, "add", line(removed)))
+        self.assertRegex(said, f"added server {removed.id} .* again.*\nIt still runs")
+        self.assertEqual(list(self.ensemble.folder.glob("*.join")), [])
+        self.succeeds(self.member(stays, "promote", removed.id))
+        removed.stop()
+        self.ensemble.start()
+
+        remove()
+        removed.stop()
+        self.assertIn("on the host of a member", zebu("serve", removed.folder).stderr)
+        self.assertIn("empty, and not a member", zebu("data", "reset", "--discard", removed.folder).stdout)
+        self.follow(self.succeeds(self.member(stays, "add", line(removed))), removed)
+        self.assertEqual(self.kinds(stays), dict.fromkeys([1, 2, 3], "voter"))
+        self.assertTrue(self.ensemble.client(removed).exists("/old"))
+
     def test_a_secure_standalone_server_grows(self):
         first = self.new_server(1)
         self.init(first, "--secure")

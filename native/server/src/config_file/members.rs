@@ -92,8 +92,9 @@ pub fn my_id(data_dir: &Path, servers: &BTreeMap<ServerId, ServerLine>) -> Resul
     if !servers.contains_key(&ServerId(id)) {
         return Err(wrong(format!(
             "the id is {id}, but there is no server.{id} line; the configured server ids are {ids}. If this server was \
-             removed, leave it stopped, or set it up again with `zebu member add`. If it is new, or the others still \
-             wait for it, list it and the members in zoo.cfg, without a dynamicConfigFile line"
+             removed, it can't start with these files. To use it again, run `zebu member add HOST` on the host of a \
+             member, and here `zebu data reset --discard DIR` and `zebu init DIR --join FILE --replace`. If it is new, or \
+             the others still wait for it, list it and the members in zoo.cfg, without a dynamicConfigFile line"
         )));
     }
     Ok(ServerId(id))

@@ -58,7 +58,8 @@ impl Outputs {
         if is_listed(&before) && !is_listed(members) {
             warn!(
                 "this server is not a member of its ensemble any more. It has no vote, but goes on serving clients. \
-                 Stop it, or add it with `zebu member add`"
+                 Stop it. Or, to undo this, leave it running, and run `zebu member add HOST` and `zebu member promote HOST` \
+                 on the host of a member"
             );
         }
 

@@ -2,14 +2,15 @@
 
 use super::changer::{Changer, error_for, require_real_hosts};
 use super::error::MemberError;
+use super::former::FormerMembers;
 use super::join_output::{JoinOutput, STDOUT};
 use super::name::{Address, InvalidAddress, Name};
 use super::new_line::{self, Wish};
-use super::next_steps::Setup;
+use super::next_steps::{Setup, promotion};
 use super::report::{Report, titled};
 use super::survey::{Survey, hides_addresses};
 use super::{hosts, standalone};
-use crate::client::route::Who;
+use crate::client::route::{Route, Who};
 use crate::setup::join_file::JoinFile;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -17,7 +18,7 @@ use std::str::FromStr;
 use zebu_config_file::members::lines_of;
 use zebu_config_file::server_line;
 use zebu_live::members::{Change, Situation};
-use zebu_protocol::config::Ensemble;
+use zebu_protocol::config::{Ensemble, MemberKind};
 use zebu_protocol::id::ServerId;
 use zebu_server::config_file::{MAX_ID, ServerLine, ZooCfg};
 
@@ -27,7 +28,7 @@ pub struct Args {
     /// The host of the server. Without ports, it gets those of the other members.
     #[arg(value_name = "HOST[:QUORUMPORT:ELECTIONPORT]")]
     host: Newcomer,
-    /// The id of the server. [default: the next free one]
+    /// The id of the server. [default: the one that it had before its removal, or else the next free one]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i64).range(0..=MAX_ID))]
     id: Option<i64>,
     /// Its port for clients, if that differs from the others'. It can also follow the host, as in 'zk4;2182'.
@@ -71,7 +72,17 @@ enum PlanKind {
     /// It has this line already.
     Listed,
     New,
+    /// It was removed, and gets its id back.
+    Returning,
     Moved,
+}
+
+/// The servers that have an id, but may be no members.
+#[derive(Default)]
+struct Outsiders {
+    former: FormerMembers,
+    /// Those that follow the leader. One of them would take turns with a new server of the same id.
+    connected: Vec<ServerId>,
 }
 
 /// What the command has done, or would do in a dry run.
@@ -97,8 +108,8 @@ impl Args {
     }
 
     /// Whether the server just goes on with the files that it has.
-    fn needs_no_setup(&self, is_running: bool) -> bool {
-        is_running && self.may_move
+    fn needs_no_setup(&self, plan: &Plan, is_running: bool) -> bool {
+        is_running && (self.may_move || plan.kind == PlanKind::Returning)
     }
 
     fn handover(
@@ -110,7 +121,7 @@ impl Args {
     ) -> Result<Option<Handover>, MemberError> {
         require_real_hosts(members)?;
         // Secrets are not left lying around without need.
-        if self.output.is_none() && self.needs_no_setup(is_running) {
+        if self.output.is_none() && self.needs_no_setup(plan, is_running) {
             return Ok(None);
         }
 
@@ -161,17 +172,29 @@ impl Args {
         Ok(Some(Plan { id, line, kind: PlanKind::Moved }))
     }
 
-    /// The checked plan. No new server gets one of the `busy` ids unless the operator says so.
-    async fn plan(&self, members: &Ensemble, cfg: &ZooCfg, busy: &[ServerId]) -> Result<Plan, MemberError> {
+    /// The plan for a server that is not among `members`.
+    async fn plan_for_other(&self, members: &Ensemble, cfg: &ZooCfg, others: &Outsiders) -> Result<Plan, MemberError> {
+        let wanted = self.id.map(ServerId);
+        if let Some((id, mut line)) = others.former.returning(&self.host.name, members).await
+            && wanted.is_none_or(|wanted| wanted == id)
+        {
+            line.kind = MemberKind::Observer;
+            let host = self.address().map_or(line.host.clone(), |address| address.host.clone());
+            return Ok(Plan { id, line: self.wish(&host, cfg).applied_to(line), kind: PlanKind::Returning });
+        }
+
+        let line = self.wish(&self.address()?.host, cfg).like_members(members);
+        let id = wanted.or_else(|| others.free_id(members)).ok_or(MemberError::NoFreeId)?;
+        Ok(Plan { id, line, kind: PlanKind::New })
+    }
+
+    /// The checked plan.
+    async fn plan(&self, members: &Ensemble, cfg: &ZooCfg, outsiders: &Outsiders) -> Result<Plan, MemberError> {
         let plan = match self.plan_for_member(members, cfg).await? {
             Some(plan) if plan.kind == PlanKind::Listed => return Ok(plan),
             Some(plan) => plan,
             None if self.may_move => return Err(MemberError::NothingToMove),
-            None => {
-                let line = self.wish(&self.address()?.host, cfg).like_members(members);
-                let id = self.id.map(ServerId).or_else(|| free_id(members, busy)).ok_or(MemberError::NoFreeId)?;
-                Plan { id, line, kind: PlanKind::New }
-            }
+            None => self.plan_for_other(members, cfg, outsiders).await?,
         };
 
         let mut others = lines_of(members);
@@ -188,9 +211,17 @@ impl Plan {
         let address = self.line.to_string();
         let client = self.line.clients_text();
         match self.kind {
-            PlanKind::Listed | PlanKind::New => Change::Add { id, address, client },
+            PlanKind::Listed | PlanKind::New | PlanKind::Returning => Change::Add { id, address, client },
             PlanKind::Moved => Change::Move { id, address, client },
         }
+    }
+}
+
+impl Outsiders {
+    /// An id for a new server. That of a removed one is kept for its return, as long as there are others.
+    fn free_id(&self, members: &Ensemble) -> Option<ServerId> {
+        let known: Vec<ServerId> = self.former.ids().chain(self.connected.iter().copied()).collect();
+        free_id(members, &known).or_else(|| free_id(members, &self.connected))
     }
 }
 
@@ -202,7 +233,7 @@ fn free_id(members: &Ensemble, busy: &[ServerId]) -> Option<ServerId> {
 }
 
 pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, MemberError> {
-    let cfg = changer.route.config()?.ok_or(MemberError::NeedsConfig)?;
+    let cfg = model_config(changer.route)?;
     let survey = Survey::take(changer.route).await;
     let is_growing = standalone::is_growing(&cfg, &survey);
 
@@ -233,10 +264,27 @@ pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, Member
     if is_growing {
         advise_restart(&mut report, &cfg, &changer.route.who);
     }
-    if !args.needs_no_setup(outcome.is_running) {
+    if !args.needs_no_setup(&outcome.plan, outcome.is_running) {
         advise_setup(&mut report, &outcome, &cfg).await;
+    } else if outcome.plan.kind == PlanKind::Returning {
+        report.note(format!(
+            "It still runs, and needs no setup. To give it a vote:  {}",
+            promotion(outcome.plan.id, &cfg)
+        ));
     }
     Ok(report)
+}
+
+/// The settings that the new server gets.
+fn model_config(route: &Route) -> Result<ZooCfg, MemberError> {
+    if let Some(endpoints) = &route.endpoints
+        && let Some(id) = endpoints.id
+        && !endpoints.servers.contains_key(&id)
+        && let Some((member, line)) = endpoints.servers.first_key_value()
+    {
+        return Err(MemberError::OwnServerRemoved { id, member: *member, host: line.host.clone() });
+    }
+    route.config()?.ok_or(MemberError::NeedsConfig)
 }
 
 /// For a server that is listed as it is wanted. That needs no quorum, since a lost machine may be what the quorum lacks.
@@ -263,16 +311,16 @@ async fn only_write_file(
 async fn reconfigure(args: &Args, cfg: &ZooCfg, changer: &mut Changer<'_>) -> Result<Outcome, MemberError> {
     let look = changer.look().await?;
     let before = look.situation.members.clone();
-    // A removed server that still runs would take turns with a new one of the same id.
     let connected = look.survey.learners(changer.route).await;
-    let plan = args.plan(&before, cfg, &connected).await?;
+    let outsiders = Outsiders { former: FormerMembers::read(changer.route, &before), connected };
+    let plan = args.plan(&before, cfg, &outsiders).await?;
     if plan.kind == PlanKind::Moved {
         refuse_second_machine(&plan, &before, &look.survey).await?;
     }
 
     let change = plan.change();
     let result = look.result_of(&change)?;
-    let is_running = look.survey.runs(plan.id);
+    let is_running = look.survey.runs(plan.id) || outsiders.connected.contains(&plan.id);
     let handover = args.handover(cfg, &result, &plan, is_running)?;
 
     let after = changer.make(&change, look).await?;
@@ -297,7 +345,7 @@ async fn edit_files(args: &Args, cfg: &ZooCfg, changer: &Changer<'_>) -> Result<
         (cfg.ensemble.clone(), cfg.clone())
     };
     let cfg = &cfg;
-    let plan = args.plan(&before, cfg, &[]).await?;
+    let plan = args.plan(&before, cfg, &Outsiders::default()).await?;
     if cfg.standalone && plan.kind != PlanKind::New {
         return Err(MemberError::SharedPort("this server".into()));
     }
@@ -318,6 +366,8 @@ fn headline(outcome: &Outcome, is_dry_run: bool) -> String {
         (PlanKind::Listed, _) => format!("server {id} at {line} is already a member"),
         (PlanKind::New, false) => format!("added server {id} at {line} as an observer"),
         (PlanKind::New, true) => format!("would add server {id} at {line} as an observer"),
+        (PlanKind::Returning, false) => format!("added server {id} at {line} again, as an observer"),
+        (PlanKind::Returning, true) => format!("would add server {id} at {line} again, as an observer"),
         (PlanKind::Moved, false) => format!("moved server {id} to {line}"),
         (PlanKind::Moved, true) => format!("would move server {id} to {line}"),
     }
@@ -342,5 +392,10 @@ async fn advise_setup(report: &mut Report, outcome: &Outcome, cfg: &ZooCfg) {
     if *is_running {
         report.note("That server is running. Stop it for good before another machine takes its place.".into());
     }
-    report.note(Setup::of(plan.id, &plan.line, after, cfg).await.first_time(output));
+
+    let setup = Setup::of(plan.id, &plan.line, after, cfg).await;
+    report.note(match plan.kind {
+        PlanKind::Returning => setup.after_removal(output),
+        PlanKind::Listed | PlanKind::New | PlanKind::Moved => setup.first_time(output),
+    });
 }

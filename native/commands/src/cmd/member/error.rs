@@ -120,6 +120,11 @@ pub enum MemberError {
         "the new server gets the settings of a member, so run this on a member's host, with -s DIR for its zoo.cfg"
     )]
     NeedsConfig,
+    #[error(
+        "this zoo.cfg is that of server {id}, which is not a member any more; run this command with that of a member, \
+         such as server {member} on {host}"
+    )]
+    OwnServerRemoved { id: ServerId, member: ServerId, host: String },
     #[error(transparent)]
     Config(#[from] ConfigError),
     #[error("{0}; nothing was changed, since the server would not start as a member")]

@@ -3,6 +3,7 @@
 mod add;
 mod changer;
 mod error;
+mod former;
 mod hosts;
 mod join_output;
 mod list;

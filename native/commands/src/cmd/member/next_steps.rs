@@ -39,8 +39,22 @@ impl<'a> Setup<'a> {
         format!("To set up {}, {}:\n  {}", self.line.host, self.place(output), steps.join("\n  "))
     }
 
+    /// For a server whose files say that it was removed. It doesn't start with those.
+    pub fn after_removal(&self, output: &JoinOutput) -> String {
+        let mut steps = self.steps(output, " --replace");
+        if output.path().is_some() {
+            steps.insert(0, format!("zebu data reset --discard {}", self.dir()));
+        }
+        format!(
+            "If it has run ever since its removal, it only needs `{}`. Otherwise {}:\n  {}",
+            promotion(self.id, self.model),
+            self.place(output),
+            steps.join("\n  ")
+        )
+    }
+
     fn is_packaged(&self) -> bool {
-        self.neighbours.is_empty() && files::is_same(folder_of(&self.model.file), Path::new(DEFAULT_DIR))
+        self.neighbours.is_empty() && is_in_default_dir(self.model)
     }
 
     fn is_on_this_host(&self) -> bool {
@@ -92,4 +106,16 @@ impl<'a> Setup<'a> {
             " --client-port PORT --admin-port PORT"
         }
     }
+}
+
+/// The command that promotes a server from the host of `cfg`.
+pub fn promotion(id: ServerId, cfg: &ZooCfg) -> String {
+    if is_in_default_dir(cfg) {
+        return format!("zebu member promote {id}");
+    }
+    format!("zebu member promote {id} -s {}", shell_word(&cfg.file.to_string_lossy()))
+}
+
+fn is_in_default_dir(cfg: &ZooCfg) -> bool {
+    files::is_same(folder_of(&cfg.file), Path::new(DEFAULT_DIR))
 }

@@ -171,6 +171,9 @@ impl Survey {
         match self.0.members.get(&id).and_then(|member| member.status.as_ref()) {
             Some(Ok(status)) if !status.is_disk_hung => format!("{}, not caught up with the leader", status.role),
             Some(Err(StatusError::NotServing)) => "running, but not in sync with the leader; see its log".into(),
+            None if self.0.members.get(&id).is_some_and(|member| member.presence == Presence::NotWithLeader) => {
+                format!("{}; check that it runs, and has {id} in its myid", self.state(id))
+            }
             Some(_) | None => self.state(id),
         }
     }

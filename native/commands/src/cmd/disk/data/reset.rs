@@ -7,10 +7,10 @@ use crate::cmd::disk::{CheckStatus, Failed};
 use crate::output::say_error;
 use serde_json::json;
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use zebu_protocol::id::ServerId;
 use zebu_protocol::recovery::verdict::{Company, EmptyStart};
-use zebu_server::config_file::{JavaArgs, ZooCfg};
+use zebu_server::config_file::{Endpoints, JavaArgs, ZooCfg};
 use zebu_server::run::reset::find_source;
 use zebu_server::store::dir::Folders;
 use zebu_server::store::kept;
@@ -116,6 +116,11 @@ fn plan(args: &Args, cfg: &Result<ZooCfg, Failed>) -> Result<Replacement, Failed
 fn next_step(args: &Args) -> String {
     let cfg = match read_config(&args.config, &args.java) {
         Ok(cfg) => StartCfg::of(&cfg),
+        Err(_) if is_removed(&args.config) => {
+            return "the server is empty, and not a member. To add it, run `zebu member add HOST` on the host of a member, \
+                    and here `zebu init DIR --join FILE --replace`"
+                .into();
+        }
         Err(why) => return format!("the server is empty. Before you start it, correct this: {why}"),
     };
 
@@ -130,6 +135,11 @@ fn next_step(args: &Args) -> String {
         return "the server is empty. Do the same on all other members, and then start them".into();
     }
     "the server is empty; start it".into()
+}
+
+/// Whether the server's own list of members lacks it.
+fn is_removed(config: &Path) -> bool {
+    Endpoints::read(config).is_ok_and(|server| server.id.is_some() && server.own_line().is_none())
 }
 
 /// Returns the leader that can give everything back.

@@ -1,0 +1,82 @@
+//! The servers that were members once. A server keeps each list of members in a file beside its `zoo.cfg`.
+
+use super::hosts;
+use super::name::{Name, Ports};
+use crate::client::route::Route;
+use std::collections::BTreeMap;
+use std::path::Path;
+use zebu_config_file::dynamic;
+use zebu_config_file::members::lines_of;
+use zebu_protocol::config::Ensemble;
+use zebu_protocol::id::ServerId;
+use zebu_server::config_file::{ServerLine, read_text};
+use zebu_server::support::files;
+
+/// What the files of the route's server tell about earlier members.
+#[derive(Default)]
+pub struct FormerMembers {
+    /// Each server that is not listed any more, the most recent first. An id may have belonged to several.
+    servers: Vec<(ServerId, ServerLine)>,
+}
+
+impl FormerMembers {
+    pub fn read(route: &Route, members: &Ensemble) -> FormerMembers {
+        let Some(endpoints) = &route.endpoints else { return FormerMembers::default() };
+        let lists = stored_lists(&endpoints.file);
+        let current = lines_of(members);
+
+        let mut servers = Vec::new();
+        for (id, line) in lists.values().rev().flat_map(lines_of).chain(endpoints.servers.clone()) {
+            let is_listed = current.get(&id).is_some_and(|now| now.host == line.host || hosts::is_wildcard(&line.host));
+            if !is_listed {
+                servers.push((id, line));
+            }
+        }
+        FormerMembers { servers }
+    }
+
+    pub fn ids(&self) -> impl Iterator<Item = ServerId> {
+        self.servers.iter().map(|(id, _)| *id)
+    }
+
+    /// The id and the last line of the server with this name, unless another server has had that id since.
+    pub async fn returning(&self, name: &Name, members: &Ensemble) -> Option<(ServerId, ServerLine)> {
+        let mut taken: Vec<ServerId> = members.members().map(|(id, _)| id).collect();
+        for (id, line) in &self.servers {
+            if taken.contains(id) {
+                continue;
+            }
+            if fits(name, *id, line).await {
+                return Some((*id, line.clone()));
+            }
+            taken.push(*id);
+        }
+        None
+    }
+}
+
+async fn fits(name: &Name, id: ServerId, line: &ServerLine) -> bool {
+    match name {
+        Name::Id(given) => *given == id,
+        Name::Address(address) => {
+            address.ports.is_none_or(|ports| ports == Ports::of(line))
+                && hosts::are_same(&address.host, &line.host).await
+        }
+    }
+}
+
+/// The lists by their versions. No command depends on them, so one that can't be read is as good as a deleted one.
+fn stored_lists(zoo_cfg: &Path) -> BTreeMap<i64, Ensemble> {
+    let prefix = format!("{}.dynamic.", zoo_cfg.file_name().unwrap_or_default().display());
+    let mut lists = BTreeMap::new();
+    for (name, path) in files::listing(files::folder_of(zoo_cfg)).unwrap_or_default() {
+        if let Some(hex) = name.strip_prefix(&prefix)
+            && let Ok(version) = i64::from_str_radix(hex, 16)
+            && let Ok(text) = read_text(&path)
+            && let Ok(list) = dynamic::committed(&path, &text)
+        {
+            lists.insert(version, list);
+        }
+    }
+    lists
+}
