@@ -280,6 +280,14 @@ class Changes(MemberTest):
         self.assertEqual(self.kinds(stays), dict.fromkeys([1, 2, 3], "voter"))
         self.assertTrue(self.ensemble.client(removed).exists("/old"))
 
+    def test_a_member_is_known_by_its_address_also_after_its_removal(self):
+        (first,) = self.found(1)
+        by_name = spare_line("localhost")
+        self.succeeds(self.member(first, "add", by_name))
+        by_address = by_name.replace("localhost", "127.0.0.1")
+        self.assertIn("removed server 2 (localhost)", self.succeeds(self.member(first, "remove", by_address)))
+        self.assertIn("the members are server 1 ", self.succeeds(self.member(first, "remove", by_address)))
+
     def test_a_secure_standalone_server_grows(self):
         first = self.new_server(1)
         self.init(first, "--secure")
@@ -356,6 +364,8 @@ class HandMade(MemberTest):
             (["remove", "3", "--dry-run", "--auth-file", wrong_login], "may not change the members"),
             (["remove", "127.0.0.1", *login], "has the servers 1, 2, 3"),
             (["remove", "localhost", *login], "has the address of server 1"),
+            (["remove", "3", "9", *login], "server 9 is not a member, and is not known as a former one"),
+            (["remove", "127.0.0.9", *login], "The members are server 1 (127.0.0.1), server 2"),
             (["remove", "1", "2", "3", *login], "no voter would remain"),
             (["remove", "2", "3", *login], "standaloneEnabled=false"),
             (["promote", "4", *login], "server 4 is not a member"),

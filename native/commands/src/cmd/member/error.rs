@@ -71,6 +71,8 @@ pub enum MemberError {
     // Names and addresses.
     #[error("{0} is not a member; see `zebu member list`, or first run `zebu member add`")]
     NoMember(String),
+    #[error("{name} is not a member, and is not known as a former one; nothing was changed. The members are {members}")]
+    NeverMember { name: String, members: String },
     #[error("{host} has the servers {ids}; name one by its id, or give the ports as {host}:QUORUMPORT:ELECTIONPORT")]
     Ambiguous { host: String, ids: String },
     #[error("{host} is not listed under this name, but has the address of {member}; use that name or its id")]

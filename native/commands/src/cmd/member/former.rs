@@ -17,6 +17,8 @@ use zebu_server::support::files;
 pub struct FormerMembers {
     /// Each server that is not listed any more, the most recent first. An id may have belonged to several.
     servers: Vec<(ServerId, ServerLine)>,
+    /// Whether the files reach up to the present members, and name all hosts.
+    is_complete: bool,
 }
 
 impl FormerMembers {
@@ -28,15 +30,33 @@ impl FormerMembers {
         let mut servers = Vec::new();
         for (id, line) in lists.values().rev().flat_map(lines_of).chain(endpoints.servers.clone()) {
             let is_listed = current.get(&id).is_some_and(|now| now.host == line.host || hosts::is_wildcard(&line.host));
-            if !is_listed {
+            let is_known = servers.iter().any(|(known_id, known): &(ServerId, ServerLine)| {
+                *known_id == id && known.host == line.host && Ports::of(known) == Ports::of(&line)
+            });
+            if !is_listed && !is_known {
                 servers.push((id, line));
             }
         }
-        FormerMembers { servers }
+        let has_wildcard = servers.iter().any(|(_, line)| hosts::is_wildcard(&line.host));
+        FormerMembers { is_complete: lists.contains_key(&members.version()) && !has_wildcard, servers }
     }
 
     pub fn ids(&self) -> impl Iterator<Item = ServerId> {
         self.servers.iter().map(|(id, _)| *id)
+    }
+
+    /// Whether a name that no member has may be that of a removed server. Otherwise it is a mistake.
+    pub async fn may_include(&self, name: &Name) -> bool {
+        for (id, line) in &self.servers {
+            if fits(name, *id, line).await {
+                return true;
+            }
+        }
+        match name {
+            _ if self.is_complete => false,
+            Name::Id(_) => true,
+            Name::Address(address) => hosts::resolve(&address.host).await.is_ok(),
+        }
     }
 
     /// The id and the last line of the server with this name, unless another server has had that id since.

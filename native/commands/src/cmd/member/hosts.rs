@@ -4,7 +4,7 @@ use super::error::MemberError;
 use crate::client::time_limit::timeout;
 use std::collections::BTreeMap;
 use std::io;
-use std::net::IpAddr;
+use std::net::{IpAddr, UdpSocket};
 use std::time::Duration;
 use zebu_protocol::id::ServerId;
 use zebu_server::config_file::{ServerLine, ZooCfg};
@@ -33,6 +33,18 @@ pub async fn are_same(one: &str, other: &str) -> bool {
     }
     let (ones, others) = tokio::join!(known_addresses(one), known_addresses(other));
     ones.iter().any(|address| others.contains(address))
+        || (is_own_name(one, &ones) && has_own_public_address(&others))
+        || (is_own_name(other, &others) && has_own_public_address(&ones))
+}
+
+/// Debian gives the machine's own name a loopback address, which hides its real one.
+fn is_own_name(host: &str, addresses: &[IpAddr]) -> bool {
+    !is_localhost(host) && !addresses.is_empty() && is_loopback(addresses)
+}
+
+fn has_own_public_address(addresses: &[IpAddr]) -> bool {
+    let is_public = |address: &IpAddr| !address.is_loopback() && !address.is_unspecified();
+    addresses.iter().any(|address| is_public(address) && UdpSocket::bind((*address, 0)).is_ok())
 }
 
 pub fn is_wildcard(host: &str) -> bool {

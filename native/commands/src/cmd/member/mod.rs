@@ -82,7 +82,7 @@ To add the server zk4, run on that host:
   systemctl enable --now zebu
   zebu member promote zk4
 
-Name a member by its id or its host. A command that was interrupted can be repeated.";
+Name a member by its id, its host or its IP address. A command that was interrupted can be repeated.";
 
 impl Action {
     fn shared(&self) -> &Shared {

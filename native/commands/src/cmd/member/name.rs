@@ -4,6 +4,7 @@ use super::error::MemberError;
 use super::hosts;
 use super::report::{listed, titled};
 use std::fmt;
+use std::net::IpAddr;
 use std::str::FromStr;
 use zebu_config_file::members::lines_of;
 use zebu_protocol::config::Ensemble;
@@ -104,12 +105,34 @@ impl Name {
         }
 
         // "Not a member" would be a wrong answer for the full name or the address of a member.
-        for (id, line) in &lines {
-            if hosts::are_same(host, &line.host).await {
-                return Err(MemberError::OtherName { host: host.clone(), member: titled(members, *id) });
+        match self.sharing_an_address(members).await.first() {
+            Some(id) => Err(MemberError::OtherName { host: host.clone(), member: titled(members, *id) }),
+            None => Ok(None),
+        }
+    }
+
+    /// Like [`Name::find`], but a member that is listed by its host name is also known by its IP address.
+    pub async fn identify(&self, members: &Ensemble) -> Result<Option<ServerId>, MemberError> {
+        match self.find(members).await {
+            Err(MemberError::OtherName { host, .. }) if host.parse::<IpAddr>().is_ok() => {
+                match &self.sharing_an_address(members).await[..] {
+                    [id] => Ok(Some(*id)),
+                    ids => Err(MemberError::Ambiguous { host: bracketed(&host), ids: listed(ids) }),
+                }
+            }
+            found => found,
+        }
+    }
+
+    async fn sharing_an_address(&self, members: &Ensemble) -> Vec<ServerId> {
+        let Name::Address(Address { host, ports }) = self else { return Vec::new() };
+        let mut ids = Vec::new();
+        for (id, line) in lines_of(members) {
+            if ports.is_none_or(|ports| ports == Ports::of(&line)) && hosts::are_same(host, &line.host).await {
+                ids.push(id);
             }
         }
-        Ok(None)
+        ids
     }
 }
 

@@ -22,7 +22,7 @@ pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, Member
     let before = look.situation.members.clone();
     let mut ids = Vec::new();
     for name in &args.members {
-        let id = name.find(&before).await?.ok_or_else(|| MemberError::NoMember(name.to_string()))?;
+        let id = name.identify(&before).await?.ok_or_else(|| MemberError::NoMember(name.to_string()))?;
         if !ids.contains(&id) {
             ids.push(id);
         }

@@ -2,8 +2,9 @@
 
 use super::changer::Changer;
 use super::error::MemberError;
+use super::former::FormerMembers;
 use super::name::Name;
-use super::report::{Report, titled};
+use super::report::{Report, all_titled, titled};
 use crate::client::route::Route;
 use zebu_live::members::{Change, Condition};
 use zebu_protocol::config::{Ensemble, Reconfig};
@@ -19,13 +20,18 @@ pub struct Args {
 pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, MemberError> {
     let look = changer.look().await?;
     let before = look.situation.clone();
+    let former = FormerMembers::read(changer.route, &before.members);
     let mut ids = Vec::new();
     let mut absent = Vec::new();
     for name in &args.members {
-        match name.find(&before.members).await? {
+        match name.identify(&before.members).await? {
             Some(id) if ids.contains(&id) => {}
             Some(id) => ids.push(id),
-            None => absent.push(name),
+            // The command may be a repetition.
+            None if former.may_include(name).await => absent.push(name),
+            None => {
+                return Err(MemberError::NeverMember { name: name.to_string(), members: all_titled(&before.members) });
+            }
         }
     }
 
@@ -37,7 +43,10 @@ pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, Member
 
     let mut report = Report::of_change(&before.members, &after, changer.flags.dry_run);
     for name in absent {
-        report.say(format!("{name} is not a member, so there is nothing to remove"));
+        report.say(format!(
+            "{name} is not a member, so there is nothing to remove; the members are {}",
+            all_titled(&after)
+        ));
     }
     for id in ids {
         let server = titled(&before.members, id);

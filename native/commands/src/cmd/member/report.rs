@@ -87,6 +87,11 @@ pub fn titled(members: &Ensemble, id: ServerId) -> String {
     }
 }
 
+/// `server 1 (zk1), server 2 (zk2)`.
+pub fn all_titled(members: &Ensemble) -> String {
+    listed(&members.members().map(|(id, _)| titled(members, id)).collect::<Vec<_>>())
+}
+
 /// `1, 2, 3`.
 pub fn listed<T: ToString>(items: &[T]) -> String {
     items.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
