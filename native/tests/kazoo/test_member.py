@@ -288,6 +288,17 @@ class Changes(MemberTest):
         self.assertIn("removed server 2 (localhost)", self.succeeds(self.member(first, "remove", by_address)))
         self.assertIn("the members are server 1 ", self.succeeds(self.member(first, "remove", by_address)))
 
+    def test_a_member_that_was_down_learns_the_members_from_a_removed_one(self):
+        first, second, third = self.found(3)
+        third.stop()
+        for server_id in 4, 5:
+            self.add(first, server_id).start()
+        self.succeeds(self.member(first, "promote", "4", "5"))
+        self.assertIn("start it before you stop the removed", self.succeeds(self.member(first, "remove", "1", "2")))
+        self.retire(second)
+        third.start()
+        wait_for("server 3 follows", lambda: third.mode() in ("follower", "leader"))
+
     def test_a_secure_standalone_server_grows(self):
         first = self.new_server(1)
         self.init(first, "--secure")

@@ -57,6 +57,15 @@ pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, Member
             report.note(advice(&server, before.condition(id)));
         }
     }
+    if !after.is_like(&before.members) {
+        for (id, _) in after.members().filter(|(id, _)| before.condition(*id) == Condition::Down) {
+            report.note(format!(
+                "Only a server that it knows can tell {} of this change, since it is down. If it knows none of those \
+                 that stay, start it before you stop the removed ones.",
+                titled(&after, id)
+            ));
+        }
+    }
     report.count_voters(&after);
     Ok(report)
 }
