@@ -299,6 +299,15 @@ class Changes(MemberTest):
         third.start()
         wait_for("server 3 follows", lambda: third.mode() in ("follower", "leader"))
 
+    def test_a_server_that_cannot_write_its_files_is_noticed(self):
+        (first,) = self.found(1)
+        self.assertEqual(self.member(first, "add", spare_line()).stderr, "")
+        # No mode stops root, so the file is put back instead.
+        before = first.config.read_text()
+        self.succeeds(self.member(first, "add", spare_line()))
+        first.config.write_text(before)
+        self.assertIn("has not written its present members", self.member(first, "remove", "2", "--dry-run").stderr)
+
     def test_a_secure_standalone_server_grows(self):
         first = self.new_server(1)
         self.init(first, "--secure")

@@ -8,12 +8,13 @@ use super::report::{listed, titled};
 use super::session::{OpenError, Session, is_about_login};
 use super::survey::{Standard, Survey};
 use crate::client::route::Route;
+use crate::output::say_error;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 use zebu_client::client::{HostPort, RequestError};
 use zebu_config_file::members::lines_of;
-use zebu_live::members::{Change, Refusal, Situation, Step};
-use zebu_protocol::config::Ensemble;
+use zebu_live::members::{Change, Condition, Refusal, Situation, Step};
+use zebu_protocol::config::{Ensemble, Reconfig};
 use zebu_protocol::error::ZkError;
 use zebu_protocol::id::ServerId;
 
@@ -141,6 +142,7 @@ impl<'a> Changer<'a> {
 
     /// Takes all steps of a change, beginning with `look`. Returns the members afterwards.
     pub async fn make(&mut self, change: &Change, mut look: Look) -> Result<Ensemble, MemberError> {
+        self.warn_of_stale_files(&look.situation);
         let mut is_checked = false;
         loop {
             let outcome = self.take_step(change, &look, &mut is_checked).await;
@@ -149,6 +151,22 @@ impl<'a> Changer<'a> {
                 return Ok(members);
             }
             look = self.look().await?;
+        }
+    }
+
+    /// A server that can't write its configuration only says so in its log. Its files then have an older list than it has.
+    fn warn_of_stale_files(&self, situation: &Situation) {
+        if let Ok(Some(cfg)) = self.route.config()
+            && matches!(cfg.reconfig, Reconfig::Enabled { .. })
+            && situation.condition(cfg.id) == Condition::InSync
+            && cfg.ensemble.version() < situation.members.version()
+        {
+            say_error!(
+                "zebu member: warning: server {} has not written its present members to {}. Let its user write to that \
+                 file and its directory; its log has the error",
+                cfg.id,
+                cfg.file.display()
+            );
         }
     }
 
