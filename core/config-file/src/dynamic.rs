@@ -20,7 +20,7 @@ pub fn entry<'a>(keys: &mut Keys<'a>) -> Result<Option<&'a Entry>, ConfigError> 
             return Err(keys.wrong(
                 both,
                 "set only in the dynamic configuration file, since you use dynamicConfigFile; remove this line \
-                 from zoo.cfg",
+                 from zoo.cfg, and change the members with `zebu member`",
             ));
         }
     }

@@ -308,6 +308,13 @@ class Changes(MemberTest):
         first.config.write_text(before)
         self.assertIn("has not written its present members", self.member(first, "remove", "2", "--dry-run").stderr)
 
+    def test_a_line_beside_the_dynamic_file_has_a_remedy(self):
+        (first,) = self.found(1)
+        wait_for("it has a dynamic file", lambda: "dynamicConfigFile=" in first.config.read_text())
+        first.stop()
+        first.config.write_text(first.config.read_text() + f"server.2={spare_line()}\n")
+        self.assertIn("change the members with `zebu member`", zebu("serve", first.folder).stderr)
+
     def test_a_secure_standalone_server_grows(self):
         first = self.new_server(1)
         self.init(first, "--secure")
