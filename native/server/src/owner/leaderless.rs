@@ -234,6 +234,15 @@ fn too_few(
              `zebu data reset --discard ZOO_CFG` there and start again",
             damaged = named(damaged)
         )
+    } else if damaged.is_empty()
+        && ensemble.is_voter(longest_log)
+        && ensemble.voters().all(|id| without_data.contains(&id))
+    {
+        format!(
+            "{ONLY_COPY}. {PUT_BACK}. {GO_BACK}. Otherwise all voters are empty. If data is left on an observer or another \
+             disk, {RESTORE_STEPS}. To start with an empty tree instead, stop all servers and run \
+             `zebu data reset --new ZOO_CFG` on each"
+        )
     } else if silent.is_empty() {
         format!(
             "{ONLY_COPY}. {PUT_BACK}. {GO_BACK}. Otherwise find the newest data that is left, also on observers \
@@ -322,7 +331,11 @@ mod tests {
 
         let all_run = too_few(&[], &[two, last], &[], one, &three);
         assert!(all_run.contains("server 1 reports the longest log. To continue with it, stop all servers"));
-        assert!(!all_run.contains("Start"));
+        assert!(!all_run.contains("Start") && !all_run.contains("--new"));
+
+        let all = [one, two, last];
+        assert!(too_few(&[], &all, &[], one, &three).ends_with("`zebu data reset --new ZOO_CFG` on each"));
+        assert!(!too_few(&[], &all, &[two], two, &three).contains("--new"));
 
         for text in [all_run, too_few(&[last], &[two], &[], one, &three)] {
             let (before_restore, _) = text.split_once(RESTORE_STEPS).unwrap();
