@@ -12,6 +12,7 @@ import unittest
 from ensemble import PATIENCE, Ensemble, EnsembleTest, Server, free_ports, wait_for
 from load import Load
 from test_reconfig import SETTINGS
+from test_where_and_who import UNPRIVILEGED, needs_namespaces
 
 
 def zebu(*words, **options):
@@ -334,6 +335,42 @@ class Changes(MemberTest):
         self.assertEqual(self.listed(second)[1]["address"], line(first))
         join = json.loads(self.succeeds(self.member(second, "add", "1", "--output", "-")))
         self.assertIn(f"server.1={line(first)}:participant", join["members"])
+
+
+class Mistakes(MemberTest):
+    @needs_namespaces
+    def test_a_user_without_rights_hears_that(self):
+        (server,) = self.found(1)
+        home, data, backup = server.folder, server.folder / "data", self.ensemble.folder / "backup"
+        self.ensemble.client().create("/old")
+        self.succeeds(zebu("backup", backup, "-s", home))
+        server.stop()
+        log, snapshot = (next(data.glob(f"version-2/{kind}.*")) for kind in ("log", "snapshot"))
+
+        def expect_denial(*words):
+            command = [*UNPRIVILEGED, os.environ["ZEBU"], *words]
+            result = subprocess.run(command, capture_output=True, text=True, timeout=PATIENCE, cwd=self.ensemble.folder)
+            self.assertNotEqual(result.returncode, 0, words)
+            self.assertIn("permission denied; run this command as root or as the server's user", result.stderr, words)
+
+        for closed in home, server.config, data, data / "version-2":
+            mode = closed.stat().st_mode
+            closed.chmod(0)
+            for place in home, server.config:
+                for words in "data verify", "data accept", "data reset", "purge", "log dump", "snapshot verify":
+                    expect_denial(*words.split(), place)
+                expect_denial("data", "move-log", place, "logs")
+                expect_denial("backup", "other", "--from", place)
+                expect_denial("restore", "--replace", backup, place)
+            if closed != server.config:
+                expect_denial("log", "verify", log)
+                expect_denial("log", "cut", log, "--after", "1:1")
+                expect_denial("snapshot", "dump", snapshot)
+            closed.chmod(mode)
+
+        for closed in home / "operator.login", data / "myid":
+            closed.chmod(0)
+        expect_denial("member", "add", spare_line(), "-s", home)
 
 
 class HandMade(MemberTest):

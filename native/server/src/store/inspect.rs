@@ -7,7 +7,7 @@ use crate::store::snapshots::SnapshotFile;
 use crate::store::snapshots::compression::{GZIP_MAGIC, SNAPPY_MAGIC};
 use crate::support::files::{self, FileError, ReadAhead};
 use std::fs::File;
-use std::io::Read as _;
+use std::io::{ErrorKind, Read as _};
 use std::path::{Component, Path, PathBuf};
 use zebu_protocol::disk::names::{self, Compression, DataFile};
 use zebu_protocol::disk::txn_log::{HEADER_SIZE, LogEnd, LogRecord, LogScanner, LogSource as _};
@@ -16,13 +16,26 @@ use zebu_protocol::tree::Tree;
 use zebu_protocol::wire::jute::DecodeError;
 use zebu_protocol::wire::txn::Txn;
 
-/// The given folder is not a data directory.
+/// The given folder is not a data directory, or this user may not look into it.
 #[derive(Debug, thiserror::Error)]
-#[error(
-    "{dir}: not a data directory (it contains no log, snapshot or version-2 subdirectory). Specify the directory that \
-     is set as dataDir in zoo.cfg, or its subdirectory version-2", dir = .0.display()
-)]
-pub struct NoData(PathBuf);
+#[error("{}: {}", .dir.display(), if *.is_denied { DENIED } else { NO_DATA })]
+pub struct NoData {
+    dir: PathBuf,
+    is_denied: bool,
+}
+
+/// For a user who may not read a server's files.
+pub const DENIED: &str = "permission denied; run this command as root or as the server's user";
+
+const NO_DATA: &str = "not a data directory (it contains no log, snapshot or version-2 subdirectory). Specify the \
+    directory that is set as dataDir in zoo.cfg, or its subdirectory version-2";
+
+impl NoData {
+    /// Whether the folder may have data that this user can't see.
+    pub fn is_denied(&self) -> bool {
+        self.is_denied
+    }
+}
 
 impl Folders {
     /// Finds the folders of a dataDir and, if it differs, a dataLogDir. Both may also be given with `version-2`.
@@ -46,13 +59,19 @@ pub fn find_inside(dir: &Path, original: &Path) -> Option<PathBuf> {
 
 fn version_2(dir: &Path) -> Result<PathBuf, NoData> {
     let below = dir.join("version-2");
-    if below.is_dir() {
+    if is_closed(&below) {
+        Err(NoData { dir: dir.into(), is_denied: true })
+    } else if below.is_dir() {
         Ok(below)
     } else if manifest::exists(dir) || files::data_files(dir).is_ok_and(|files| !files.is_empty()) {
         Ok(dir.into())
     } else {
-        Err(NoData(dir.into()))
+        Err(NoData { dir: dir.into(), is_denied: is_closed(dir) })
     }
+}
+
+fn is_closed(dir: &Path) -> bool {
+    dir.read_dir().is_err_and(|error| error.kind() == ErrorKind::PermissionDenied)
 }
 
 /// A summary of a log file.

@@ -115,6 +115,7 @@ fn restore_running(args: &Args) -> Result<WrittenFile, RunningError> {
 }
 
 fn restore(args: &Args, config: &Path) -> Result<WrittenFile, RestoreError> {
+    location::require_access(config).map_err(DirectoryError::from)?;
     let cfg = ZooCfg::review(config, &args.java)?.result?;
     // A new machine may have no directory yet. But a relative one is more likely somewhere else.
     if args.replace && cfg.data_dir.is_relative() {

@@ -3,6 +3,7 @@
 //! After a power failure, a log without sync marks can have a gap before complete records. A server can't tell this from
 //! the loss of durable transactions, so an operator has to restore a backup or decide where the log ends.
 
+use super::location::require_readable;
 use super::{CheckStatus, Failed, line, show};
 use serde_json::{Value, json};
 use std::fs::File;
@@ -41,6 +42,7 @@ pub(super) fn cut(out: &mut dyn Write, path: &Path, after: Zxid, yes: bool, json
     let Some(DataFile::Log(first)) = names::parse(name) else {
         return Err(format!("{}: not a transaction log file; expected a name such as log.100000001", path.display()));
     };
+    require_readable(path).map_err(|e| e.to_string())?;
     let folder = files::folder_of(path);
     let _lock = lock(folder)?;
     if let Some((_, later)) = files::logs(folder).map_err(text)?.into_iter().find(|(other, _)| *other > first) {

@@ -1,14 +1,14 @@
 //! Finds the files of a server, for every command that takes a data directory or a `zoo.cfg`.
 
 use std::fs::File;
-use std::io::Read as _;
+use std::io::{ErrorKind, Read as _};
 use std::path::{Path, PathBuf};
 use zebu_protocol::disk::names;
 use zebu_protocol::id::Zxid;
 use zebu_protocol::recovery::verdict::{EpochFile, Mismatch};
-use zebu_server::config_file::{ConfigError, DataDirs, properties};
+use zebu_server::config_file::{ConfigError, DataDirs, file_at, properties};
 use zebu_server::store::dir::Folders;
-use zebu_server::store::inspect::{NoData, find_inside};
+use zebu_server::store::inspect::{DENIED, NoData, find_inside};
 use zebu_server::store::kept;
 use zebu_server::store::kept::from_memory;
 use zebu_server::store::manifest;
@@ -36,6 +36,8 @@ pub enum LocationError {
     NoData(#[from] NoData),
     #[error(transparent)]
     File(#[from] FileError),
+    #[error("{}: {DENIED}", .0.display())]
+    Denied(PathBuf),
     #[error(
         "{}: {key} is {}, which has no data. Check that its disk is mounted, and run this command on that \
          server{}",
@@ -77,6 +79,7 @@ pub enum LocationError {
 impl Location {
     /// `path` is a `zoo.cfg`, a directory with one, a `dataDir` or its `version-2`.
     pub fn find(path: &Path, log_dir: Option<&Path>) -> Result<Location, LocationError> {
+        require_readable(path)?;
         let is_file = path.metadata().map_err(FileError::new("can't open", path))?.is_file();
         if is_file && has_name_of_data(path) {
             return Err(LocationError::SingleFile(path.into()));
@@ -95,6 +98,7 @@ impl Location {
     /// In a copy of a server's directory, the `zoo.cfg` still names the original. That must not be touched.
     fn of_home(dir: &Path, log_dir: Option<&Path>) -> Result<Location, LocationError> {
         let file = dir.join("zoo.cfg");
+        require_readable(&file)?;
         let DataDirs { data, logs, retain } = DataDirs::read(&file)?;
         let Some(own_data) = find_inside(dir, &data) else {
             // Data that lies beside another `zoo.cfg` belongs to that one.
@@ -119,6 +123,7 @@ impl Location {
 
         let folder = |key, dir: PathBuf| match Folders::find(&dir, None) {
             Ok(found) => Ok(found.snapshots),
+            Err(error) if error.is_denied() => Err(error.into()),
             Err(_) => Err(LocationError::NamesNoData { file: file.into(), key, dir }),
         };
 
@@ -183,6 +188,33 @@ pub fn require_data_dir(config: &Path, dir: &Path) -> Result<(), LocationError> 
         return Ok(());
     }
     Err(LocationError::NamesNoData { file: config.into(), key: "dataDir", dir: dir.into() })
+}
+
+/// Fails if this user may not read the file. Any other fault is left to the code that reads it.
+pub fn require_readable(path: &Path) -> Result<(), LocationError> {
+    // A pipe can be opened only once.
+    let is_no_file = path.metadata().is_ok_and(|found| !found.is_file());
+    if !is_no_file && File::open(path).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied) {
+        return Err(LocationError::Denied(path.into()));
+    }
+    Ok(())
+}
+
+/// Fails if this user may not read a `zoo.cfg`, or the data that it names. Any other fault is left to the code that
+/// reads them.
+pub fn require_access(config: &Path) -> Result<(), LocationError> {
+    let file = file_at(config);
+    require_readable(&file)?;
+    let Ok(DataDirs { data, logs, .. }) = DataDirs::read(&file) else { return Ok(()) };
+
+    for dir in [data, logs] {
+        if let Err(error) = Folders::find(&dir, None)
+            && error.is_denied()
+        {
+            return Err(error.into());
+        }
+    }
+    Ok(())
 }
 
 /// Whether `path` stands for the files of a server, where a single snapshot or log is accepted too.

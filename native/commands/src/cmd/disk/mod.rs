@@ -78,6 +78,7 @@ fn files_among(paths: &[PathBuf], part: Part) -> Result<Vec<PathBuf>, Failed> {
         if location::is_location(path) {
             found.extend(files_of(path, part)?);
         } else {
+            location::require_readable(path).map_err(|e| e.to_string())?;
             found.push(path.clone());
         }
     }

@@ -121,6 +121,7 @@ fn read(path: &Path) -> Result<SnapshotFacts, Failed> {
         let path = path.display();
         return Err(format!("{path} is not a snapshot file; `zebu backup FILE --from {path}` makes one from its data"));
     }
+    location::require_readable(path).map_err(|e| e.to_string())?;
     SnapshotFacts::gather(path).map_err(|why| format!("{}: {why}", path.display()))
 }
 

@@ -10,9 +10,11 @@ use super::next_steps::{Setup, promotion};
 use super::report::{Report, titled};
 use super::survey::{Survey, hides_addresses};
 use super::{hosts, standalone};
-use crate::client::route::{Route, Who};
+use crate::client::route::{DEFAULT_DIR, OPERATOR_LOGIN, Route, Who};
 use crate::setup::join_file::JoinFile;
 use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use zebu_config_file::members::lines_of;
@@ -284,7 +286,16 @@ fn model_config(route: &Route) -> Result<ZooCfg, MemberError> {
     {
         return Err(MemberError::OwnServerRemoved { id, member: *member, host: line.host.clone() });
     }
-    route.config()?.ok_or(MemberError::NeedsConfig)
+    match (route.config(), &route.who) {
+        (Ok(Some(cfg)), _) => Ok(cfg),
+        (Err(_), Who::NotOperator(login)) => Err(MemberError::Denied(login.clone())),
+        (Err(error), _) => Err(error.into()),
+        (Ok(None), _) => {
+            let login = Path::new(DEFAULT_DIR).join(OPERATOR_LOGIN);
+            let is_denied = File::open(&login).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied);
+            Err(if route.is_default && is_denied { MemberError::Denied(login) } else { MemberError::NeedsConfig })
+        }
+    }
 }
 
 /// For a server that is listed as it is wanted. That needs no quorum, since a lost machine may be what the quorum lacks.

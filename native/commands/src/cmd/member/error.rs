@@ -9,6 +9,7 @@ use zebu_client::client::RequestError;
 use zebu_protocol::config::TextError;
 use zebu_protocol::id::ServerId;
 use zebu_server::config_file::{ConfigError, MAX_ID};
+use zebu_server::store::inspect::DENIED;
 use zebu_server::support::files::FileError;
 use zebu_server::tls::TlsError;
 
@@ -122,6 +123,8 @@ pub enum MemberError {
         "the new server gets the settings of a member, so run this on a member's host, with -s DIR for its zoo.cfg"
     )]
     NeedsConfig,
+    #[error("{}: {DENIED}", .0.display())]
+    Denied(PathBuf),
     #[error(
         "this zoo.cfg is that of server {id}, which is not a member any more; run this command with that of a member, \
          such as server {member} on {host}"

@@ -2,7 +2,7 @@
 //! server starts over.
 
 use super::steps::{Steps, read_config, read_folders};
-use crate::cmd::disk::location::require_data_dir;
+use crate::cmd::disk::location::{require_access, require_data_dir};
 use crate::cmd::disk::{CheckStatus, Failed};
 use crate::output::say_error;
 use serde_json::json;
@@ -51,6 +51,7 @@ impl Args {
 }
 
 pub(super) fn run(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, Failed> {
+    require_access(&args.config).map_err(|e| e.to_string())?;
     let cfg = ZooCfg::review(&args.config, &args.java).and_then(|review| review.result).map_err(|e| e.to_string());
     let plan = plan(args, &cfg)?;
     let mut steps = Steps::new(out, args.json);

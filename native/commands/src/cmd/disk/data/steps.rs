@@ -1,6 +1,6 @@
 //! What the commands that change a data directory have in common: their `zoo.cfg`, and their output.
 
-use crate::cmd::disk::location::require_data_dir;
+use crate::cmd::disk::location::{require_access, require_data_dir};
 use crate::cmd::disk::{CheckStatus, Failed, flush, line};
 use serde_json::Value;
 use std::io::Write;
@@ -10,6 +10,7 @@ use zebu_server::store::dir::Folders;
 
 /// Reads the configuration as the server does.
 pub(super) fn read_config(file: &Path, java: &JavaArgs) -> Result<ZooCfg, Failed> {
+    require_access(file).map_err(|e| e.to_string())?;
     let cfg = ZooCfg::review(file, java).and_then(|review| review.result).map_err(|e| e.to_string())?;
     require_data_dir(&cfg.file, &cfg.data_dir).map_err(|e| e.to_string())?;
     Ok(cfg)
