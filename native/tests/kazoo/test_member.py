@@ -338,6 +338,18 @@ class Changes(MemberTest):
 
 
 class Mistakes(MemberTest):
+    def test_a_dry_run_of_a_restore_is_refused_like_the_real_one(self):
+        (server,) = self.found(1)
+        backup = self.ensemble.folder / "backup"
+        self.succeeds(zebu("backup", backup, "-s", server.folder))
+        restore = ["restore", backup, "--running", "--dry-run", "-s", server.folder]
+        self.succeeds(zebu(*restore))
+
+        self.ensemble.client().create("/new")
+        self.fails(zebu(*restore), "add --replace")
+        self.fails(zebu(*restore, "--replace"), "Set admin.restore.enabled=true")
+        self.fails(zebu(*restore[:-1], f"127.0.0.1:{server.admin_port}", "--auth", "other:x"), "access denied")
+
     @needs_namespaces
     def test_a_user_without_rights_hears_that(self):
         (server,) = self.found(1)

@@ -47,10 +47,12 @@ impl Running<'_> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(RunningError::Runtime)?;
         let leader = runtime.block_on(find_leader(routes))?;
-        if !self.is_dry_run {
-            let sent = runtime.block_on(upload::send(leader, self.file, self.replace));
-            sent.map_err(|error| RunningError::Upload(leader.admin.address.clone(), error))?;
-        }
+        let answer = if self.is_dry_run {
+            runtime.block_on(upload::check(leader, self.replace))
+        } else {
+            runtime.block_on(upload::send(leader, self.file, self.replace))
+        };
+        answer.map_err(|error| RunningError::Upload(leader.admin.address.clone(), error))?;
 
         let deed = if self.is_dry_run { Deed::WouldSend } else { Deed::Restored };
         Ok(WrittenFile { deed, ..WrittenFile::new(self.file.into(), backup) })

@@ -92,6 +92,21 @@ pub async fn require_leader(route: &AdminRoute) -> Result<(), UploadError> {
     }
 }
 
+/// Fails if the server would refuse any backup from this login now.
+pub async fn check(route: &AdminRoute, replace: bool) -> Result<(), UploadError> {
+    let client = AdminClient { route, patience: QUESTION_TIMEOUT };
+    let mut request = client.request(&format!("restore?overwrite={replace}&dryRun=true"), Body::empty())?;
+    *request.method_mut() = Method::POST;
+
+    let response = client.send(request).await?;
+    let status = response.status();
+    // An older server knows no dry run. It has passed the same checks if it only finds fault with the empty backup.
+    if status.is_success() || status == StatusCode::BAD_REQUEST {
+        return Ok(());
+    }
+    Err(refusal(status, reason(response).await, route, replace))
+}
+
 /// Sends the backup, and waits until the ensemble serves it.
 pub async fn send(route: &AdminRoute, backup: &Path, replace: bool) -> Result<(), UploadError> {
     let file = File::open(backup).map_err(FileError::new("can't open", backup))?;

@@ -19,7 +19,7 @@ use axum::body::{Body, BodyDataStream};
 use axum::http::{Response, StatusCode};
 use bytes::Bytes;
 use futures_core::Stream as _;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use std::collections::HashMap;
 use std::future::poll_fn;
 use std::io::Write as _;
@@ -142,9 +142,16 @@ impl Restores {
 
     /// Restores the backup in `body`. The work has its own thread, so it is finished even if the client stops waiting.
     pub async fn run(self: Arc<Self>, attempt: Attempt, query: &HashMap<String, String>, body: Body) -> Response<Body> {
-        let overwrite = self.policy == RestorePolicy::MayOverwrite
-            && query.get("overwrite").is_some_and(|text| text.eq_ignore_ascii_case("true"));
+        let is_set = |name: &str| query.get(name).is_some_and(|text| text.eq_ignore_ascii_case("true"));
+        let overwrite = self.policy == RestorePolicy::MayOverwrite && is_set("overwrite");
         let command = attempt.command;
+        if is_set("dryRun") {
+            return match self.check(overwrite) {
+                Ok(()) => success(command, &Pairs(vec![("dry_run", true)])),
+                Err(error) => failure(command, error.status(), &error.to_string()),
+            };
+        }
+
         let work = move || {
             let result = self.exclusively(&attempt, body, overwrite).inspect_err(|error| self.report(error));
             attempt.audit(match result {
@@ -169,16 +176,31 @@ impl Restores {
         counter.fetch_add(1, Relaxed);
     }
 
-    fn exclusively(&self, attempt: &Attempt, body: Body, overwrite: bool) -> Result<Zxid, RestoreError> {
+    /// Fails if this server would refuse any backup now.
+    fn check(&self, overwrite: bool) -> Result<(), RestoreError> {
+        drop(self.admit()?);
+        if !overwrite && !self.context.tree.read(|state| is_empty(&state.tree)) {
+            return Err(RestoreRefusal::NotEmpty.into());
+        }
+        Ok(())
+    }
+
+    /// Takes the lock, if a restore may begin.
+    fn admit(&self) -> Result<MutexGuard<'_, RateLimit>, RestoreError> {
         if self.policy == RestorePolicy::Disabled {
             return Err(RestoreError::Disabled);
         }
 
-        let mut limit = self.limit.try_lock().ok_or(RestoreError::Running)?;
-        let begun = Instant::now();
-        if let Some(seconds) = limit.seconds_left(begun) {
+        let limit = self.limit.try_lock().ok_or(RestoreError::Running)?;
+        if let Some(seconds) = limit.seconds_left(Instant::now()) {
             return Err(RestoreError::TooEarly(seconds));
         }
+        Ok(limit)
+    }
+
+    fn exclusively(&self, attempt: &Attempt, body: Body, overwrite: bool) -> Result<Zxid, RestoreError> {
+        let mut limit = self.admit()?;
+        let begun = Instant::now();
 
         // By default everybody may send a backup, so a server with data must not spend disk space or memory on it.
         if self.policy == RestorePolicy::OnlyEmpty && !self.context.tree.read(|state| is_empty(&state.tree)) {
