@@ -338,6 +338,12 @@ class Changes(MemberTest):
 
 
 class Mistakes(MemberTest):
+    def test_swapped_arguments_of_a_restore_are_named(self):
+        (server,) = self.found(1)
+        backup = self.ensemble.folder / "backup"
+        self.succeeds(zebu("backup", backup, "-s", server.folder))
+        self.fails(zebu("restore", server.folder, backup), "the backup comes first")
+
     def test_a_dry_run_of_a_restore_is_refused_like_the_real_one(self):
         (server,) = self.found(1)
         backup = self.ensemble.folder / "backup"

@@ -90,6 +90,8 @@ enum RestoreError {
     Directory(#[from] DirectoryError),
     #[error("{} is not a directory; to restore with --log-dir, give the directory of the snapshots", .0.display())]
     LogsForFile(PathBuf),
+    #[error("{file} is a backup, not a zoo.cfg; the backup comes first, as in `zebu restore {file} ZOO_CFG`", file = .0.display())]
+    Swapped(PathBuf),
     #[error("{} is not a usable backup: {}", .0.display(), .1)]
     Invalid(PathBuf, Unusable),
     #[error("{} is not empty; add --replace to set its data aside", .0.display())]
@@ -116,7 +118,7 @@ fn restore_running(args: &Args) -> Result<WrittenFile, RunningError> {
 
 fn restore(args: &Args, config: &Path) -> Result<WrittenFile, RestoreError> {
     location::require_access(config).map_err(DirectoryError::from)?;
-    let cfg = ZooCfg::review(config, &args.java)?.result?;
+    let cfg = read_config(args, config)?;
     // A new machine may have no directory yet. But a relative one is more likely somewhere else.
     if args.replace && cfg.data_dir.is_relative() {
         location::require_data_dir(config, &cfg.data_dir).map_err(DirectoryError::from)?;
@@ -165,6 +167,15 @@ fn restore(args: &Args, config: &Path) -> Result<WrittenFile, RestoreError> {
     let mut written = WrittenFile { file, kept, remark, deed, ..source };
     written.warnings.extend(warnings);
     Ok(written)
+}
+
+fn read_config(args: &Args, config: &Path) -> Result<ZooCfg, RestoreError> {
+    match ZooCfg::review(config, &args.java).and_then(|review| review.result) {
+        Ok(cfg) => Ok(cfg),
+        // The advice for a broken configuration would ruin the backup.
+        Err(_) if Backup::open(config).is_ok() => Err(RestoreError::Swapped(config.into())),
+        Err(error) => Err(error.into()),
+    }
 }
 
 /// New files get the owner of their directory. On a new disk that is root, while the server has its own user.
