@@ -129,6 +129,7 @@ class Policy(EnsembleTest):
             folder = self.server.folder
             backup = ("backup", folder / "backup", "--overwrite", "-s", f"127.0.0.1:{self.server.admin_port}")
             self.assertIn("requires a login", zebu(*backup).stderr)
+            self.assertIn("refuses the given login", zebu(*backup, "--auth", "sasl:app:wrong").stderr)
             for login, encoding in ((right, "utf-8-sig"), (SUPER, "utf-16")):
                 (folder / "login").write_text(f"{login}\r\n", encoding=encoding)
                 self.assertEqual(zebu(*backup, "--auth-file", folder / "login").returncode, 0, login)

@@ -16,6 +16,10 @@ pub fn explain(reason: &str, who: &Who) -> String {
     } else if reason.contains("requires a login") && matches!(who, Who::NotOperator(_)) {
         // The server's advice is about other logins than the operator's.
         ("the server requires a login", "such a login")
+    } else if let Some((_, accepted)) = reason.split_once("requires a login; ")
+        && *who == Who::Given
+    {
+        return format!("the server refuses the given login. If its user and password are right, {accepted}");
     } else {
         (reason, "such a login")
     };
