@@ -316,6 +316,12 @@ class Changes(MemberTest):
         first.config.write_text(first.config.read_text() + f"server.2={spare_line()}\n")
         self.assertIn("change the members with `zebu member`", zebu("serve", first.folder).stderr)
 
+    def test_the_id_of_a_dead_removed_server_is_not_given_to_another(self):
+        first, _, third = self.found(3)
+        self.retire(third)
+        self.succeeds(self.member(first, "remove", "3"))
+        self.assertIn("added server 4 ", self.succeeds(self.member(first, "add", spare_line())))
+
     def test_a_secure_standalone_server_grows(self):
         first = self.new_server(1)
         self.init(first, "--secure")

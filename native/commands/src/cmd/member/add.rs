@@ -30,7 +30,7 @@ pub struct Args {
     /// The host of the server. Without ports, it gets those of the other members.
     #[arg(value_name = "HOST[:QUORUMPORT:ELECTIONPORT]")]
     host: Newcomer,
-    /// The id of the server. [default: the one that it had before its removal, or else the next free one]
+    /// The id of the server. [default: the one that it had before its removal, or else one that no server has had]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i64).range(0..=MAX_ID))]
     id: Option<i64>,
     /// Its port for clients, if that differs from the others'. It can also follow the host, as in 'zk4;2182'.
@@ -220,10 +220,11 @@ impl Plan {
 }
 
 impl Outsiders {
-    /// An id for a new server. That of a removed one is kept for its return, as long as there are others.
+    /// An id for a new server. Never that of a removed one: if that came back with its old list of members, it would
+    /// count towards a second quorum.
     fn free_id(&self, members: &Ensemble) -> Option<ServerId> {
         let known: Vec<ServerId> = self.former.ids().chain(self.connected.iter().copied()).collect();
-        free_id(members, &known).or_else(|| free_id(members, &self.connected))
+        free_id(members, &known)
     }
 }
 

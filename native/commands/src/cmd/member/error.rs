@@ -88,7 +88,9 @@ pub enum MemberError {
     StillRuns(String),
     #[error("another server has just got the id {0}; repeat the command")]
     IdTaken(ServerId),
-    #[error("all ids up to {MAX_ID} are in use; first remove a member")]
+    #[error(
+        "all ids up to {MAX_ID} are or were in use; give --id that of a removed server whose data is gone for good"
+    )]
     NoFreeId,
     #[error("{0} already uses one of these ports; give others, as HOST:QUORUMPORT:ELECTIONPORT and with --client-port")]
     SharedPort(String),
