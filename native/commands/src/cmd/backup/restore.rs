@@ -90,7 +90,10 @@ enum RestoreError {
     Directory(#[from] DirectoryError),
     #[error("{} is not a directory; to restore with --log-dir, give the directory of the snapshots", .0.display())]
     LogsForFile(PathBuf),
-    #[error("{file} is a backup, not a zoo.cfg; the backup comes first, as in `zebu restore {file} ZOO_CFG`", file = .0.display())]
+    #[error(
+        "{file} is a backup, not a zoo.cfg; the backup comes first, as in `zebu restore {file} ZOO_CFG`",
+        file = .0.display()
+    )]
     Swapped(PathBuf),
     #[error("{} is not a usable backup: {}", .0.display(), .1)]
     Invalid(PathBuf, Unusable),

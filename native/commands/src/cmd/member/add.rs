@@ -10,11 +10,9 @@ use super::next_steps::{Setup, promotion};
 use super::report::{Report, titled};
 use super::survey::{Survey, hides_addresses};
 use super::{hosts, standalone};
-use crate::client::route::{DEFAULT_DIR, OPERATOR_LOGIN, Route, Who};
+use crate::client::route::{Route, Who};
 use crate::setup::join_file::JoinFile;
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use zebu_config_file::members::lines_of;
@@ -291,11 +289,7 @@ fn model_config(route: &Route) -> Result<ZooCfg, MemberError> {
         (Ok(Some(cfg)), _) => Ok(cfg),
         (Err(_), Who::NotOperator(login)) => Err(MemberError::Denied(login.clone())),
         (Err(error), _) => Err(error.into()),
-        (Ok(None), _) => {
-            let login = Path::new(DEFAULT_DIR).join(OPERATOR_LOGIN);
-            let is_denied = File::open(&login).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied);
-            Err(if route.is_default && is_denied { MemberError::Denied(login) } else { MemberError::NeedsConfig })
-        }
+        (Ok(None), _) => Err(MemberError::NeedsConfig),
     }
 }
 
