@@ -29,7 +29,8 @@ pub enum MemberError {
     #[error("no server opens a session ({0}); check the login and the options for TLS")]
     NoSession(String),
     #[error(
-        "the server still runs standalone; it becomes a member at its first restart after `zebu member add` on its host"
+        "the server still runs standalone; restart it if you have run `zebu member add` on its host. If it is to join \
+         another ensemble, stop it, and set it up with `zebu init --join`"
     )]
     Standalone,
     #[error("gave up waiting for {0}; repeat the command to go on, if necessary with a longer --timeout")]
