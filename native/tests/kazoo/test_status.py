@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import signal
 import subprocess
 import time
@@ -208,6 +209,25 @@ class Waiting(StatusTest):
         restarted.start()
         self.assertEqual(process.wait(PATIENCE), 0)
         self.assertIn(f"can server {following.id} ({following.address}) stop now? yes", process.stdout.read())
+
+    def test_restarts_go_on_while_they_add_a_server(self):
+        *old, new = self.prepare(size=4).servers.values()
+        # With reconfiguration the old list gets a version, so it seems newer than that of a restarted server.
+        grown = {server: server.config.read_text() for server in old}
+        for server, text in grown.items():
+            server.config.write_text(re.sub(r"(?m)^server\.4=.*$", "", text) + "\nreconfigEnabled=true\n")
+            server.start()
+        self.assertEqual(zebu("status", old[0].config, "--wait").returncode, 0)
+
+        for server, text in grown.items():
+            server.config.write_text(text)
+        new.start()
+        for server in old:
+            code, output = zebu_result("status", server.config, "--can-stop", "--wait=20")
+            self.assertEqual(code, 0, output)
+            server.stop()
+            server.start()
+        self.assertIn("4 of 4", zebu("status", new.config, "--wait").stdout)
 
     def test_it_does_not_wait_for_an_answer_that_cannot_change(self):
         server = self.prepare(size=2).start()[1]

@@ -39,6 +39,8 @@ pub struct Roster {
     pub ensemble: Option<Ensemble>,
     /// One entry for each member of `ensemble`.
     pub members: BTreeMap<ServerId, MemberStatus>,
+    /// The servers that serve and tell an id, but are not in `ensemble`. The lists of other servers may have them.
+    pub outsiders: BTreeMap<ServerId, HostPort>,
     /// The member that leads, also if only its followers say so.
     pub leader: Option<ServerId>,
     /// Whether the only member is a standalone server.
@@ -97,6 +99,12 @@ impl Roster {
         Roster::of(&search::run(route, limit, Depth::Thorough).await)
     }
 
+    /// Like [`Roster::ask`], but also asks the voters that only the `zoo.cfg` lists. While one is added by restarts, the
+    /// restarted servers already count it.
+    pub async fn with_newcomers(route: &Route, limit: Duration) -> Roster {
+        Roster::of(&search::run(route, limit, Depth::WithNewcomers).await)
+    }
+
     /// For probes: opens no session, and gives the members that are not given only half a second.
     pub async fn glance(route: &Route, limit: Duration) -> Roster {
         Roster::of(&search::run(route, limit, Depth::Glance).await)
@@ -127,6 +135,15 @@ impl Roster {
             members.insert(id, status);
         }
 
+        let mut outsiders = BTreeMap::new();
+        for visit in findings.visits().filter(|visit| visit.status.is_ok()) {
+            if let Some(id) = placement.id_of(visit)
+                && !members.contains_key(&id)
+            {
+                outsiders.entry(id).or_insert_with(|| visit.address.clone());
+            }
+        }
+
         let given = findings.given.iter().map(|visit| {
             let id = placement.id_of(visit);
             GivenServer {
@@ -141,6 +158,7 @@ impl Roster {
             given: given.collect(),
             ensemble: ensemble.cloned(),
             members,
+            outsiders,
             leader: witnesses.leader(),
             is_standalone: findings.is_standalone(),
             voters_out_of_sync: witnesses.voters_out_of_sync(),

@@ -4,6 +4,7 @@ use super::visit::{Patience, Visit};
 use crate::client::own_server::is_loopback;
 use crate::client::route::Route;
 use crate::client::{Options, identity};
+use std::collections::BTreeSet;
 use std::panic::resume_unwind;
 use std::time::Duration;
 use tokio::task::JoinSet;
@@ -21,6 +22,8 @@ pub enum Depth {
     GivenOnly,
     Glance,
     Thorough,
+    /// Also seeks the servers that only the `zoo.cfg` lists so far.
+    WithNewcomers,
 }
 
 /// What a search has found.
@@ -94,7 +97,7 @@ async fn visit_others(findings: &mut Findings, route: &Route, limit: Duration, d
     let mut visiting = JoinSet::new();
 
     loop {
-        for address in findings.addresses_of_unfound() {
+        for address in findings.addresses_of_unfound(depth) {
             if tried.contains(&address) {
                 continue;
             }
@@ -117,7 +120,7 @@ async fn visit_others(findings: &mut Findings, route: &Route, limit: Duration, d
         }
 
         // A wrong guess that is still waiting for its answer doesn't matter any more.
-        if findings.addresses_of_unfound().is_empty() {
+        if findings.addresses_of_unfound(depth).is_empty() {
             return;
         }
     }
@@ -127,7 +130,7 @@ async fn ask_who(visit: &mut Visit, options: Options, patience: Patience, depth:
     if depth != Depth::GivenOnly {
         visit.identify(options.tls.clone(), patience).await;
     }
-    if depth == Depth::Thorough {
+    if matches!(depth, Depth::Thorough | Depth::WithNewcomers) {
         visit.insist(options, patience.limit()).await;
     }
 }
@@ -136,7 +139,7 @@ async fn ask_who(visit: &mut Visit, options: Options, patience: Patience, depth:
 fn patience(limit: Duration, depth: Depth) -> Patience {
     match depth {
         Depth::GivenOnly | Depth::Glance => Patience::Until(Instant::now() + limit.min(GLANCE)),
-        Depth::Thorough => Patience::Each(limit),
+        Depth::Thorough | Depth::WithNewcomers => Patience::Each(limit),
     }
 }
 
@@ -229,9 +232,14 @@ impl Findings {
     }
 
     /// The candidates of the members that no visit has found yet.
-    fn addresses_of_unfound(&self) -> Vec<HostPort> {
+    fn addresses_of_unfound(&self, depth: Depth) -> Vec<HostPort> {
+        let mut sought = BTreeSet::from_iter(self.member_ids());
+        if depth == Depth::WithNewcomers {
+            sought.extend(self.listed.iter().flat_map(Ensemble::voters));
+        }
+
         let mut addresses = Vec::new();
-        for id in self.member_ids() {
+        for id in sought {
             let is_found = self.visits().any(|visit| visit.id == Some(id));
             if !is_found && self.own != Some(id) {
                 addresses.extend(self.candidates(id).into_iter().map(|candidate| candidate.address));

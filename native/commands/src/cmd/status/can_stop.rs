@@ -79,13 +79,13 @@ impl Inquiry<'_> {
     /// # Errors
     /// The target is no member, or the servers belong to different ensembles.
     pub async fn can_stop(&self, target: &NamedServer) -> Result<(Roster, CanStop), QuestionError> {
-        let mut roster = Roster::ask(self.route, self.limit).await;
+        let mut roster = Roster::with_newcomers(self.route, self.limit).await;
         let mut answer = self.judge(target, &roster).await?;
 
         // It may be in an election that is about to end.
         if answer.verdict == StopVerdict::AlreadyOut {
             tokio::time::sleep(self.limit).await;
-            roster = Roster::ask(self.route, self.limit).await;
+            roster = Roster::with_newcomers(self.route, self.limit).await;
             answer = self.judge(target, &roster).await?;
         }
         Ok((roster, answer))
@@ -172,11 +172,8 @@ impl Inquiry<'_> {
                 servers.insert(*id, contact);
             }
         }
-        // The servers' lists may differ, so a given server may be a voter for some of them.
-        for GivenServer { address, status, id, .. } in &roster.given {
-            if let (Some(id), Ok(_)) = (id, status) {
-                servers.entry(*id).or_insert_with(|| Ok(Contact::at(address.clone(), self.route.tls.clone())));
-            }
+        for (id, address) in &roster.outsiders {
+            servers.insert(*id, Ok(Contact::at(address.clone(), self.route.tls.clone())));
         }
 
         let probes = if self.probes { self.places_for_probe(roster) } else { Vec::new() };
