@@ -196,6 +196,7 @@ class WhereAndWho(EnsembleTest):
 
         (server.folder / "me.pem").write_bytes(self.authority.store("me"))
         variables = {"ZEBU_CA": self.authority.path, "ZEBU_CERT": server.folder / "me.pem"}
+        self.assertIn("your certificate", self.zebu("cli", "-s", server.config, "ls", "/", code=1, **variables))
         self.assertIn("CN=me", self.zebu("cli", "-s", server.config, "whoami", **variables))
         self.zebu("backup", server.folder / "backup", "-s", server.config, **variables)
 

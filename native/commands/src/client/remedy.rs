@@ -41,7 +41,8 @@ fn for_missing_permission(options: &Options, route: &Route) -> String {
         Who::Anonymous if route.is_default && route::operated_dir().is_some() => {
             format!("log in with --auth-file, or as the operator with -s {DEFAULT_DIR}")
         }
-        Who::Anonymous | Who::Given => {
+        Who::Given => "whoami shows the name in your certificate, and getAcl who is allowed".into(),
+        Who::Anonymous => {
             "log in with --auth-file, or in a shell with addauth digest USER:PASSWORD; getAcl shows who is allowed"
                 .into()
         }
