@@ -385,6 +385,16 @@ class Guide(unittest.TestCase):
         self.assertEqual(self.hosts.attempt("zk2", "zebu status --wait=8")[0], 1)
         self.assertEqual(self.hosts.attempt("zk2", "zebu status")[0], 1)
 
+    def test_a_new_machine_knows_the_ids_of_removed_servers(self):
+        self.begin()
+        self.follow("Add a server")
+        self.on("zk4", "systemctl stop zebu")
+        self.on("zk1", "zebu member remove zk4")
+
+        self.hosts.install("zk3")
+        self.follow("Replace a machine or a disk")
+        self.assertIn("added server 5 ", self.on("zk3", "zebu member add zk5"))
+
     def test_a_deleteall_is_undone(self):
         self.begin()
         self.on("zk1", "zebu cli create /app; zebu cli create /app/config needed")

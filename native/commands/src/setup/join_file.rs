@@ -1,7 +1,7 @@
 //! A *join file* has all that a server needs to become a member: the settings of a present member, the files that
 //! they name, the operator's login, the authority, and the list of members. It is as secret as these.
 
-use super::names;
+use super::{member_lists, names};
 use base64ct::{Base64, Encoding as _};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -89,6 +89,10 @@ impl JoinFile {
             if file.exists() {
                 join.files.insert(name.into(), read(&file)?);
             }
+        }
+        // The newcomer must not give the id of a removed server to another host either.
+        for (version, file) in member_lists::beside(&cfg.file)? {
+            join.files.insert(member_lists::name(version), read(&file)?);
         }
         Ok(join)
     }
@@ -201,7 +205,7 @@ impl JoinFile {
         let mut files = BTreeMap::new();
         for (name, content) in stored.files {
             match Base64::decode_vec(&content) {
-                Ok(content) if is_allowed_name(&name) => files.insert(name, content),
+                Ok(content) if is_allowed_name(&name) || member_lists::is_name(&name) => files.insert(name, content),
                 _ => return Err(JoinFileError::Invalid(format!("see its file {name:?}"))),
             };
         }

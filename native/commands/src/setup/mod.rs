@@ -3,4 +3,5 @@
 pub mod certificates;
 pub mod files;
 pub mod join_file;
+pub mod member_lists;
 pub mod names;

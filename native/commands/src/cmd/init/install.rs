@@ -8,7 +8,7 @@ use super::place::{Before, Place, UNFINISHED};
 use super::plan::Plan;
 use crate::setup::files::{Readers, write};
 use crate::setup::join_file::JoinFile;
-use crate::setup::names;
+use crate::setup::{member_lists, names};
 use jiff::Timestamp;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -60,7 +60,10 @@ pub fn install(plan: &Plan, place: &Place) -> Result<Vec<String>, InitError> {
     files::remove(&place.data_dir.join(new_mark::NAME))?;
     for NewFile { path, content, readers } in &new_files {
         write(path, content, *readers, Some(owned_like))?;
-        lines.push(format!("wrote {}", path.display()));
+        // There may be many, and the operator has nothing to do with them.
+        if !path.file_name().is_some_and(|name| member_lists::is_name(&name.to_string_lossy())) {
+            lines.push(format!("wrote {}", path.display()));
+        }
     }
     files::rename(&unfinished, &config)?;
     lines.push(format!("wrote {}", config.display()));

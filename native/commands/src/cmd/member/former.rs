@@ -3,6 +3,7 @@
 use super::hosts;
 use super::name::{Name, Ports};
 use crate::client::route::Route;
+use crate::setup::member_lists;
 use std::collections::BTreeMap;
 use std::path::Path;
 use zebu_config_file::dynamic;
@@ -10,7 +11,6 @@ use zebu_config_file::members::lines_of;
 use zebu_protocol::config::Ensemble;
 use zebu_protocol::id::ServerId;
 use zebu_server::config_file::{ServerLine, read_text};
-use zebu_server::support::files;
 
 /// What the files of the route's server tell about earlier members.
 #[derive(Default)]
@@ -87,12 +87,9 @@ async fn fits(name: &Name, id: ServerId, line: &ServerLine) -> bool {
 
 /// The lists by their versions. No command depends on them, so one that can't be read is as good as a deleted one.
 fn stored_lists(zoo_cfg: &Path) -> BTreeMap<i64, Ensemble> {
-    let prefix = format!("{}.dynamic.", zoo_cfg.file_name().unwrap_or_default().display());
     let mut lists = BTreeMap::new();
-    for (name, path) in files::listing(files::folder_of(zoo_cfg)).unwrap_or_default() {
-        if let Some(hex) = name.strip_prefix(&prefix)
-            && let Ok(version) = i64::from_str_radix(hex, 16)
-            && let Ok(text) = read_text(&path)
+    for (version, path) in member_lists::beside(zoo_cfg).unwrap_or_default() {
+        if let Ok(text) = read_text(&path)
             && let Ok(list) = dynamic::committed(&path, &text)
         {
             lists.insert(version, list);
