@@ -395,6 +395,16 @@ class Guide(unittest.TestCase):
         self.follow("Replace a machine or a disk")
         self.assertIn("added server 5 ", self.on("zk3", "zebu member add zk5"))
 
+    def test_a_mistyped_member_is_corrected_before_the_first_leader(self):
+        self.on("zk2", "zebu init /etc/zebu --servers zk2,zk1,zk33 --id 1; systemctl start zebu")
+        self.on("zk2", "zebu status --alive --wait; systemctl stop zebu")
+
+        replacing = {"--id 1": "--id 1 --replace", "--id 2": "--id 2 --replace"}
+        self.follow("Start an ensemble", instead=replacing)
+        self.start_application()
+        self.stop_application()
+        self.expect(THREE)
+
     def test_a_deleteall_is_undone(self):
         self.begin()
         self.on("zk1", "zebu cli create /app; zebu cli create /app/config needed")

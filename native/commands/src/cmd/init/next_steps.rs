@@ -1,7 +1,7 @@
 //! Tells the operator what to do after `zebu init`.
 
 use super::own_member::OwnMember;
-use super::place::Place;
+use super::place::{Before, Place};
 use super::plan::Plan;
 use crate::client::route::DEFAULT_DIR;
 use crate::setup::names;
@@ -78,13 +78,15 @@ fn for_the_others(own: &OwnMember, plan: &Plan, place: &Place) -> Vec<String> {
 
     let mut lines =
         vec![format!("Copy {} to the other servers. It has the ensemble's secrets. Then run:", file.display())];
+    // The others may have joined with the old file, whose secrets no longer count.
+    let replace = if place.before == Before::Unwanted { " --replace" } else { "" };
     for (id, line) in &own.others {
         let command = if line.host == own.line.host {
             format!("zebu init DIR --join {} --id {id} --client-port PORT --admin-port PORT", word(&file))
         } else {
             format!("zebu init {} --join {} --id {id}", word(&place.dir), names::JOIN_FILE)
         };
-        lines.push(format!("  on {}:  {command}{certificate}", line.host));
+        lines.push(format!("  on {}:  {command}{certificate}{replace}", line.host));
     }
     lines
 }

@@ -5,8 +5,11 @@ use super::error::InitError;
 use crate::setup::names;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
+use zebu_protocol::disk::names::DataFile;
+use zebu_protocol::id::Zxid;
 use zebu_server::config_file::ConfigText;
 use zebu_server::store::dir::Folders;
+use zebu_server::store::new_mark;
 use zebu_server::support::files::{self, FileError};
 
 /// The name of `zoo.cfg` until all other files are written.
@@ -63,7 +66,7 @@ impl Place {
         if folders.in_use() {
             return Err(InitError::Running(data_dir));
         }
-        let used = dir_with_data(&folders)?;
+        let used = dir_with_data(&folders, data_dir.join(new_mark::NAME).exists())?;
         let place = Place { has_data: used.is_some(), dir, data_dir, log_dir, before, old_config: old };
         if let Some(data) = used
             && !place.may_keep_data(args)
@@ -107,9 +110,11 @@ fn read(file: &Path) -> Result<Option<ConfigText>, FileError> {
 }
 
 /// The `dataDir` or the `dataLogDir`, if it has a snapshot or a log. One of their disks may have been lost.
-fn dir_with_data(folders: &Folders) -> Result<Option<PathBuf>, FileError> {
+fn dir_with_data(folders: &Folders, is_marked: bool) -> Result<Option<PathBuf>, FileError> {
+    // A founder writes a snapshot of the empty tree at its start, and keeps its mark until it has a leader.
+    let is_data = |(file, _): &(DataFile, PathBuf)| !(is_marked && matches!(file, DataFile::Snapshot(Zxid::ZERO, ..)));
     for folder in [&folders.snapshots, &folders.logs] {
-        if !files::if_present(folder, files::data_files)?.is_empty() {
+        if files::if_present(folder, files::data_files)?.iter().any(is_data) {
             return Ok(Some(files::folder_of(folder).into()));
         }
     }

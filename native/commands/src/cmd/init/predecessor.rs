@@ -60,6 +60,8 @@ impl Predecessor {
         let files = new.file_entries();
         let is_expected = |key: &str| {
             ["dataDir", "dataLogDir", "dynamicConfigFile", "peerType"].contains(&key)
+                // It belongs to the operator's login, which comes from the join file too.
+                || key == "DigestAuthenticationProvider.superDigest"
                 || PORT_KEYS.contains(&key)
                 || PREFIXES.iter().any(|prefix| key.starts_with(prefix))
                 || files.contains_key(key)

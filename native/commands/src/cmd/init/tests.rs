@@ -50,7 +50,7 @@ fn contents(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 
 fn add_data(dir: &Path) {
     fs::create_dir_all(dir.join("data/version-2")).expect("created");
-    fs::write(dir.join("data/version-2/snapshot.0"), "").expect("written");
+    fs::write(dir.join("data/version-2/snapshot.1"), "").expect("written");
 }
 
 #[test]
