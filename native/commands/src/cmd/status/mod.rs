@@ -215,7 +215,10 @@ impl Args {
 /// Returns false if the reader has closed the pipe.
 fn print(reply: &Reply, args: &Args) -> io::Result<bool> {
     let mut json = json::of(&reply.roster);
-    let mut table = format!("{}\n{}", table::of(&reply.roster), summary::of(&reply.roster, !args.alive));
+    // --can-stop also tries disks and links, so it knows better what the ensemble survives.
+    let is_in_doubt = reply.can_stop.as_ref().is_some_and(|can_stop| can_stop.verdict.answer() != Answer::Yes);
+    let summary = summary::of(&reply.roster, !args.alive && !is_in_doubt);
+    let mut table = format!("{}\n{summary}", table::of(&reply.roster));
     if let Some(can_stop) = &reply.can_stop {
         json["canStop"] = can_stop.json();
         table.push_str(&format!("{can_stop}\n"));
