@@ -273,6 +273,10 @@ class Guide(unittest.TestCase):
             self.on(host, f"echo {host[2:]} > /var/lib/zebu/myid; systemctl start zebu")
         self.start_application()
 
+        self.on(
+            "zk3", "systemctl stop zebu; zebu status --can-stop --wait=20; systemctl start zebu; zebu status --wait"
+        )
+
         apply_template(FOUR)
         self.follow("Change members by restart")
         self.stop_application()

@@ -12,11 +12,12 @@ mod tests;
 mod wait;
 
 use crate::client::access::AccessFlags;
-use crate::client::route::{Route, RouteError, Target};
+use crate::client::route::{DEFAULT_DIR, Route, RouteError, Target, default_target, endpoints};
 use crate::output::say_error;
 use can_stop::{Inquiry, NamedServer, QuestionError};
 use question::{Asker, Question, Reply};
 use std::io::{self, Write as _};
+use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 use zebu_client::client::HostPort;
@@ -127,7 +128,7 @@ pub fn run(args: Args) -> ExitCode {
 /// Returns the answer that the exit code gives.
 fn execute(args: &Args) -> Result<Answer, Failure> {
     args.check_values()?;
-    let route = Route::find(args.server.as_ref().or(args.servers.as_ref()), &args.access)?;
+    let route = Route::find(args.target()?.as_ref(), &args.access)?;
     route.require_own_server()?;
     args.check_server_to_stop(&route)?;
     let asker = args.asker(&route);
@@ -162,6 +163,20 @@ async fn report(asker: Asker<'_>, args: &Args) -> Result<Answer, Failure> {
 }
 
 impl Args {
+    /// Only its configuration tells the others of a member that is down, so the line of a rolling restart also takes one
+    /// that `zebu init` has not written. Older command lines keep their default.
+    fn target(&self) -> Result<Option<Target>, RouteError> {
+        if let Some(given) = self.server.as_ref().or(self.servers.as_ref()) {
+            return Ok(Some(given.clone()));
+        }
+        let target = default_target()?;
+        let is_member = || endpoints(Path::new(DEFAULT_DIR)).is_ok_and(|found| found.servers.len() > 1);
+        if target.is_none() && self.can_stop.is_some() && self.wait.is_some() && is_member() {
+            return Ok(Some(Target::Config(DEFAULT_DIR.into())));
+        }
+        Ok(target)
+    }
+
     /// In `--watch 5`, the number would be taken for a host.
     fn check_values(&self) -> Result<(), Failure> {
         let Some(Target::Addresses(servers)) = &self.servers else { return Ok(()) };
