@@ -409,6 +409,16 @@ class Guide(unittest.TestCase):
         self.stop_application()
         self.expect(THREE)
 
+    def test_a_new_machine_gets_the_client_port_of_the_old_one(self):
+        self.begin()
+        self.stop_application()
+        self.on("zk3", "sed -i s/clientPort=2181/clientPort=2183/ /etc/zebu/zoo.cfg")
+        self.on("zk3", "systemctl restart zebu; zebu status --wait")
+
+        self.hosts.install("zk3")
+        self.follow("Replace a machine or a disk")
+        self.on("zk1", "zebu status zk3:2183")
+
     def test_a_deleteall_is_undone(self):
         self.begin()
         self.on("zk1", "zebu cli create /app; zebu cli create /app/config needed")

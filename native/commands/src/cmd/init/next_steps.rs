@@ -44,6 +44,9 @@ pub fn lines(plan: &Plan, place: &Place) -> Vec<String> {
 
 fn remarks(plan: &Plan, place: &Place) -> Vec<String> {
     let mut lines = Vec::new();
+    for key in ["clientPort", "secureClientPort"] {
+        lines.extend(plan.setup.settings.get(key).map(|port| format!("Clients connect to port {port}.")));
+    }
     if place.has_data {
         lines.push(format!("The server keeps the data in {}.", place.data_dir.display()));
     }

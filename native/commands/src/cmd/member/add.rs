@@ -238,13 +238,15 @@ pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, Member
     let survey = Survey::take(changer.route).await;
     let is_growing = standalone::is_growing(&cfg, &survey);
 
-    let outcome = if is_growing {
+    let mut outcome = if is_growing {
         edit_files(args, &cfg, &changer).await?
     } else if let Some(outcome) = only_write_file(args, &cfg, &changer, &survey).await? {
         outcome
     } else {
         reconfigure(args, &cfg, &mut changer).await?
     };
+
+    keep_client_port(&mut outcome, &survey, changer.route);
 
     let mut report = Report::of_change(&outcome.before, &outcome.after, changer.flags.dry_run);
     report.set("id", outcome.plan.id.0.into());
@@ -274,6 +276,17 @@ pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, Member
         ));
     }
     Ok(report)
+}
+
+/// Clients know a member by its own port, which may differ from that of the member that writes the join file.
+fn keep_client_port(outcome: &mut Outcome, survey: &Survey, route: &Route) {
+    let (Some(handover), Some(address)) = (&mut outcome.handover, survey.client_address(outcome.plan.id)) else {
+        return;
+    };
+    let key = if route.tls.is_some() { "secureClientPort" } else { "clientPort" };
+    if handover.file.settings.get(key).is_some() {
+        handover.file.settings.set(key, &address.port.to_string());
+    }
 }
 
 /// The settings that the new server gets.
