@@ -320,6 +320,12 @@ class Guide(unittest.TestCase):
         self.expect(THREE)
         self.on("zk3", "ssh client cat saved-zebu/operator.login | cmp - /etc/zebu/operator.login")
 
+    def test_a_member_with_another_name_is_told_to_renew_its_certificate(self):
+        self.begin_secure()
+        self.assertIn("zebu cert renew", self.on("zk3", f"zebu member add {address('zk3')} --id 3 --move 2>&1"))
+        self.on("zk3", "zebu cert renew")
+        self.on("zk1", "zebu status --can-stop --wait=30")
+
     def test_certificates_of_another_authority(self):
         (self.folder / "company").mkdir()
         company = Authority(self.folder / "company", "company")

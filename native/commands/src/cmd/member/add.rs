@@ -252,6 +252,7 @@ pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, Member
     report.set("id", outcome.plan.id.0.into());
     report.set("needsRestart", is_growing.into());
     report.say(headline(&outcome, changer.flags.dry_run));
+    advise_new_host(&mut report, &outcome, &cfg);
     if changer.flags.dry_run {
         return Ok(report);
     }
@@ -389,6 +390,21 @@ fn headline(outcome: &Outcome, is_dry_run: bool) -> String {
         (PlanKind::Returning, true) => format!("would add server {id} at {line} again, as an observer"),
         (PlanKind::Moved, false) => format!("moved server {id} to {line}"),
         (PlanKind::Moved, true) => format!("would move server {id} to {line}"),
+    }
+}
+
+fn advise_new_host(report: &mut Report, outcome: &Outcome, cfg: &ZooCfg) {
+    let Plan { id, line, .. } = &outcome.plan;
+    let Some(old) = lines_of(&outcome.before).remove(id) else { return };
+    if old.host == line.host {
+        return;
+    }
+
+    if !outcome.is_running {
+        report.note(format!("If {} is another machine, never start it again: it has the same id.", old.host));
+    }
+    if cfg.quorum_security.connects_with_tls {
+        report.note(format!("Its certificate must name {}. After the move, run there:  zebu cert renew", line.host));
     }
 }
 
