@@ -194,6 +194,8 @@ class CompanyAuthority(SecureServers):
         self.zebu(*self.init(2, "--cert", store, *with_password))
         self.zebu(*self.init(3, "--cert", self.issue("third")[0]))
         self.assertFalse((self.dir(1) / "ca.key").exists())
+        # As after a new disk, which leaves the certificate.
+        self.zebu(*self.init(3, "--replace"))
         self.serve(1, 2, 3)
         self.wait_until_serving(1, 2, 3)
 

@@ -60,8 +60,8 @@ pub enum InitError {
     #[error("--cert needs --ca, with the authority that has signed the certificates of all servers")]
     NeedsAuthority,
     #[error(
-        "the ensemble uses TLS, but the join file lacks the key of its authority; add --cert, with a certificate for this \
-         host. Or put ca.key back on the member that writes the join file, and get a new one"
+        "this server needs a certificate, but the key of the ensemble's authority is not here; add --cert, with a \
+         certificate for this host. If you have moved ca.key away, you can also put it back and begin again"
     )]
     NeedsCertificate,
     #[error("{} already exists; nothing was written. To start over with a server that has no data, add --replace", .0.display())]

@@ -81,23 +81,25 @@ impl Plan {
             return if has_flags { Err(InitError::NoTls) } else { Ok(()) };
         }
 
-        let key_store = match flags.own_key_store()? {
-            Some(key_store) => key_store,
-            None => {
-                let names = [self.host_names()?, predecessor.host_names.clone()].concat();
-                flags.issue(&self.authority()?, names, DAYS)?
-            }
+        let key_store = if let Some(given) = flags.own_key_store()? {
+            given
+        } else if let Some(authority) = self.authority()? {
+            let names = [self.host_names()?, predecessor.host_names.clone()].concat();
+            flags.issue(&authority, names, DAYS)?
+        } else {
+            predecessor.key_store.clone().ok_or(InitError::NeedsCertificate)?
         };
         self.setup.files.insert(names::KEY_STORE.into(), key_store.into());
         Ok(())
     }
 
-    fn authority(&self) -> Result<Authority, InitError> {
+    /// `None` if the certificates come from elsewhere.
+    fn authority(&self) -> Result<Option<Authority>, InitError> {
         if [names::AUTHORITY, names::AUTHORITY_KEY].iter().any(|name| !self.setup.files.contains_key(*name)) {
-            return Err(InitError::NeedsCertificate);
+            return Ok(None);
         }
         let copy = self.temporary_copy()?;
-        Ok(Authority::load(&copy.path().join(names::AUTHORITY), &copy.path().join(names::AUTHORITY_KEY))?)
+        Ok(Some(Authority::load(&copy.path().join(names::AUTHORITY), &copy.path().join(names::AUTHORITY_KEY))?))
     }
 
     /// The names that its certificate needs in any case.

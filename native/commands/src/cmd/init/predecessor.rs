@@ -25,6 +25,8 @@ pub struct Predecessor {
     settings: BTreeMap<String, String>,
     /// The names in its certificate.
     pub host_names: Vec<String>,
+    /// Its key and certificate.
+    pub key_store: Option<String>,
 }
 
 impl Predecessor {
@@ -35,8 +37,12 @@ impl Predecessor {
         };
         let entries = old.entries().map(|(key, value)| (key.to_string(), value.to_string()));
         // The old server may have had no certificate, or it is among the lost files.
-        let certificate = inspect::own_certificate(&Store::without_password(&place.dir.join(names::KEY_STORE)));
-        Predecessor { settings: entries.collect(), host_names: certificate.map(|old| old.hosts).unwrap_or_default() }
+        let store = Store::without_password(&place.dir.join(names::KEY_STORE));
+        Predecessor {
+            settings: entries.collect(),
+            host_names: inspect::own_certificate(&store).map(|old| old.hosts).unwrap_or_default(),
+            key_store: inspect::as_pem(&store, &store).ok().map(|old| old.key_store()),
+        }
     }
 
     /// Whether it tells on which ports this host serves.
