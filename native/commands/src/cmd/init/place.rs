@@ -36,6 +36,7 @@ pub struct Place {
     pub data_dir: PathBuf,
     pub log_dir: Option<PathBuf>,
     pub before: Before,
+    /// The `zoo.cfg` that is replaced, unless it is the sample.
     pub old_config: Option<ConfigText>,
     pub has_data: bool,
 }
@@ -67,7 +68,8 @@ impl Place {
             return Err(InitError::Running(data_dir));
         }
         let used = dir_with_data(&folders, data_dir.join(new_mark::NAME).exists())?;
-        let place = Place { has_data: used.is_some(), dir, data_dir, log_dir, before, old_config: old };
+        let old_config = old.filter(|old| !old.entries().eq(SAMPLE));
+        let place = Place { has_data: used.is_some(), dir, data_dir, log_dir, before, old_config };
         if let Some(data) = used
             && !place.may_keep_data(args)
         {
