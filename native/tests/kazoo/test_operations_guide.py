@@ -252,6 +252,8 @@ class Guide(unittest.TestCase):
 
         self.follow("Change an address")
         self.assertIn("zk3:2889:3889", self.on("zk1", "zebu cli config"))
+        self.on("zk3", "systemctl stop zebu; zebu member add zk3:2890:3890 --id 3 --move; test ! -e zk3.join")
+        self.on("zk3", "systemctl start zebu; zebu status --wait")
 
         self.lose_disk("zk3")
         with self.assertRaisesRegex(AssertionError, "/srv/log has data"):

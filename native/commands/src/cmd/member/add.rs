@@ -108,8 +108,11 @@ impl Args {
     }
 
     /// Whether the server just goes on with the files that it has.
-    fn needs_no_setup(&self, plan: &Plan, is_running: bool) -> bool {
-        is_running && (self.may_move || plan.kind == PlanKind::Returning)
+    fn needs_no_setup(&self, plan: &Plan, cfg: &ZooCfg, is_running: bool) -> bool {
+        if self.may_move {
+            return is_running || plan.id == cfg.id;
+        }
+        is_running && plan.kind == PlanKind::Returning
     }
 
     fn handover(
@@ -121,7 +124,7 @@ impl Args {
     ) -> Result<Option<Handover>, MemberError> {
         require_real_hosts(members)?;
         // Secrets are not left lying around without need.
-        if self.output.is_none() && self.needs_no_setup(plan, is_running) {
+        if self.output.is_none() && self.needs_no_setup(plan, cfg, is_running) {
             return Ok(None);
         }
 
@@ -268,7 +271,7 @@ pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, Member
     if is_growing {
         advise_restart(&mut report, &cfg, &changer.route.who);
     }
-    if !args.needs_no_setup(&outcome.plan, outcome.is_running) {
+    if !args.needs_no_setup(&outcome.plan, &cfg, outcome.is_running) {
         advise_setup(&mut report, &outcome, &cfg).await;
     } else if outcome.plan.kind == PlanKind::Returning {
         report.note(format!(
