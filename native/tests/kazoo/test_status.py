@@ -139,6 +139,22 @@ class Members(StatusTest):
         expected = f"the server at {lost.address} runs standalone"
         wait_for("it is named", lambda: expected in zebu("status", leader.address, "--all").stdout)
 
+    def test_a_server_of_another_ensemble_does_not_stand_for_a_member(self):
+        leader, (lost, follower) = self.prepare().start().leader(), self.ensemble.followers()
+        lost.stop()
+        other = Ensemble("other", size=4)
+        self.addCleanup(other.close)
+        other[lost.id].client_port = lost.client_port
+        other.configure(other[lost.id])
+        other.start()
+
+        for place in (leader.address, follower.config):
+            code, output = zebu_result("status", place, "--all")
+            self.assertEqual(code, 1, output)
+            self.assertIn(f"the server at {lost.address} belongs to another ensemble", output)
+            self.assertEqual(states(place), {leader.id: "present", follower.id: "present", lost.id: "missing"})
+            self.assertEqual(zebu("status", place, "--can-stop").returncode, 1)
+
     def test_five_voters_survive_two_failures(self):
         server = self.prepare(size=5).start()[1]
         self.assertIn("survives the failure of any 2 servers", zebu("status", server.address, "--wait").stdout)

@@ -5,9 +5,11 @@
 //! for (id, member) in &roster.members { … member.presence, member.address, member.status … }
 //! ```
 //!
-//! `search.rs` visits the given servers, and then the members that they name. `placement.rs` decides which member each
-//! visit has found. `presence.rs` judges the members that gave no answer, by what the others say about them.
+//! `search.rs` visits the given servers, and then the members that they name. `kinship.rs` tells those from the servers
+//! of other ensembles. `placement.rs` decides which member each visit has found. `presence.rs` judges the members that gave
+//! no answer, by what the others say about them.
 
+mod kinship;
 mod placement;
 mod presence;
 mod search;
@@ -72,8 +74,10 @@ pub struct MemberStatus {
     pub address: Option<HostPort>,
     /// The answer at `address`. `None` without one.
     pub status: Option<Result<ServerStatus, StatusError>>,
-    /// Where it was sought in vain, and the answer there. A status is that of a standalone server.
+    /// Where it was sought in vain, and the answer there. A status is that of a server that is no member.
     pub sought_at: Option<(HostPort, Result<ServerStatus, StatusError>)>,
+    /// Whether a server of another ensemble has answered there.
+    pub is_displaced: bool,
     /// The epoch in which it serves, if that is known. Its zxid is older until the first write of the epoch.
     pub epoch: Option<Epoch>,
     pub presence: Presence,
@@ -129,6 +133,7 @@ impl Roster {
                 address: visit.map(|visit| visit.address.clone()),
                 status: visit.map(|visit| visit.status.clone()),
                 sought_at: findings.vain_visit(id).map(|visit| (visit.address.clone(), visit.status.clone())),
+                is_displaced: visit.is_none() && findings.is_displaced(id),
                 epoch: witnesses.epoch_of(visit, Some(id)),
                 presence: witnesses.presence(id),
             };

@@ -27,7 +27,8 @@ pub enum Presence {
     NotWithLeader,
     /// It doesn't answer, and this server can't reach it either.
     UnreachedBy(ServerId),
-    /// Its client port accepts connections but doesn't answer. Or that refuses them, and nothing else is known.
+    /// Its client port accepts connections but doesn't answer. Or that refuses them, and nothing else is known. Or a
+    /// server of another ensemble has that port.
     Down,
     /// It can't be asked, and no server tells whether it has a leader.
     Unknown,
@@ -192,6 +193,12 @@ impl<'a> Witnesses<'a> {
         }
         if is_with_leader == Some(true) {
             return Presence::InSync;
+        }
+
+        // At a guess, another ensemble may only share the host.
+        let has_known_port = self.findings.candidates(id).iter().any(|candidate| !candidate.is_guess);
+        if visit.is_none() && has_known_port && self.findings.is_displaced(id) {
+            return Presence::Down;
         }
 
         let connected: Vec<_> = self.views().filter(|view| view.connected.contains(&id)).collect();

@@ -1,5 +1,6 @@
 //! Visits the given servers, and then the members that they name. Each visit may tell where further members are.
 
+use super::kinship::Kinship;
 use super::visit::{Patience, Visit};
 use crate::client::own_server::is_loopback;
 use crate::client::route::Route;
@@ -32,7 +33,7 @@ pub struct Findings {
     pub given: Vec<Visit>,
     /// The visits at the addresses where other members may be.
     pub others: Vec<Visit>,
-    /// The standalone servers at such addresses.
+    /// The standalone servers at such addresses, and those of other ensembles. What they tell is never used.
     pub strangers: Vec<Visit>,
     /// The members in the `zoo.cfg`.
     pub listed: Option<Ensemble>,
@@ -112,9 +113,7 @@ async fn visit_others(findings: &mut Findings, route: &Route, limit: Duration, d
         }
 
         match visiting.join_next().await {
-            // A standalone server is no member of another server's ensemble, whatever its id is.
-            Some(Ok(visit)) if visit.is_standalone => findings.strangers.push(visit),
-            Some(Ok(visit)) => findings.others.push(visit),
+            Some(Ok(visit)) => findings.add(visit),
             Some(Err(failure)) => resume_unwind(failure.into_panic()),
             None => return,
         }
@@ -148,6 +147,54 @@ impl Findings {
         self.given.iter().chain(&self.others)
     }
 
+    /// Adds a visit at an address where a member may be.
+    pub fn add(&mut self, visit: Visit) {
+        self.strangers.push(visit);
+        // Each member that is found may speak for a server that has answered before it.
+        while let Some(index) = self.strangers.iter().position(|visit| self.may_be_member(visit)) {
+            self.others.push(self.strangers.remove(index));
+        }
+    }
+
+    fn may_be_member(&self, visit: &Visit) -> bool {
+        // A standalone server is no member of another server's ensemble, whatever its id is.
+        if visit.is_standalone {
+            return false;
+        }
+        let Some(id) = visit.id else { return true };
+
+        let kinship = visit.members.as_ref().map_or(Kinship::Unclear, |told| Kinship::of(id, told, self.lists()));
+        match kinship {
+            // Its id may be newer than the known lists.
+            Kinship::Shared => true,
+            Kinship::Unclear => self.is_expected(id, &visit.address),
+            // Each server may have names of its own for the others.
+            Kinship::Contrary => self.is_expected(id, &visit.address) && self.is_seen_at_work(id),
+        }
+    }
+
+    /// Whether the server with this id may answer at this address.
+    fn is_expected(&self, id: ServerId, address: &HostPort) -> bool {
+        // One server may answer at all loopback addresses.
+        let is_same = |visit: &Visit| visit.id == Some(id) && visit.address.port == address.port;
+        let is_found_again = is_loopback(&address.host) && self.visits().any(is_same);
+        is_found_again || self.candidates(id).iter().any(|candidate| candidate.address == *address)
+    }
+
+    /// Whether a known server follows or leads the one with this id.
+    fn is_seen_at_work(&self, id: ServerId) -> bool {
+        self.visits().filter_map(|visit| visit.view.as_ref()).any(|view| {
+            let is_leader = view.leadership.is_some_and(|leadership| leadership.leader == id);
+            is_leader || view.learners.as_ref().is_some_and(|learners| learners.contains(&id))
+        })
+    }
+
+    /// The lists that the servers tell, and that of the `zoo.cfg`.
+    fn lists(&self) -> impl Iterator<Item = &Ensemble> {
+        let told = self.visits().filter(|visit| !visit.is_standalone).filter_map(|visit| visit.members.as_ref());
+        told.chain(&self.listed)
+    }
+
     /// The visit whose list of members counts.
     fn best_informed(&self) -> Option<&Visit> {
         // A server without a leader may have an old list. While a server is added by restarts, the lists have no versions.
@@ -175,8 +222,7 @@ impl Findings {
 
     /// A member's line, from the best list that has a host for it. A server may hide the hosts, or list itself as `0.0.0.0`.
     fn line(&self, id: ServerId) -> Option<&Member> {
-        let told = self.visits().filter(|visit| !visit.is_standalone).filter_map(|visit| visit.members.as_ref());
-        let lists = self.ensemble().into_iter().chain(told).chain(&self.listed);
+        let lists = self.ensemble().into_iter().chain(self.lists());
         lists.filter_map(|list| list.member(id)).find(|member| identity::host(member).is_some())
     }
 
@@ -224,11 +270,16 @@ impl Findings {
         listed.into_iter().chain(ports.map(at)).map(|address| Candidate { address, is_guess: false }).collect()
     }
 
-    /// A visit that may explain why a member was not found: it has met a standalone server, or no server.
+    /// A visit that may explain why a member was not found: it has met a stranger, or no server.
     pub fn vain_visit(&self, id: ServerId) -> Option<&Visit> {
         let candidates = self.candidates(id);
         let mut vain = self.strangers.iter().chain(self.others.iter().filter(|visit| !visit.runs()));
         vain.find(|visit| candidates.iter().any(|candidate| candidate.address == visit.address))
+    }
+
+    /// Whether a server of another ensemble answers where a member was sought.
+    pub fn is_displaced(&self, id: ServerId) -> bool {
+        self.vain_visit(id).is_some_and(|visit| visit.id.is_some() && !visit.is_standalone)
     }
 
     /// The candidates of the members that no visit has found yet.

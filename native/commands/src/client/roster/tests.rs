@@ -24,7 +24,11 @@ fn serving(id: i64, role: Role, lines: &str) -> Visit {
 }
 
 fn roster(given: Visit, others: Vec<Visit>) -> Roster {
-    Roster::of(&Findings { given: vec![given], others, ..Findings::default() })
+    let mut findings = Findings { given: vec![given], ..Findings::default() };
+    for visit in others {
+        findings.add(visit);
+    }
+    Roster::of(&findings)
 }
 
 fn presences(roster: &Roster) -> Vec<Presence> {
@@ -120,5 +124,32 @@ fn a_server_that_is_cut_off_cannot_tell_that_there_is_no_quorum() {
         let alone = Visit { status: Err(StatusError::NotServing), ..serving(1, Role::Follower, WITH_PORTS) };
         let roster = roster(alone, vec![silent(2, error.clone()), silent(3, error)]);
         assert_eq!(roster.may_have_unseen_quorum(), expected);
+    }
+}
+
+#[test]
+fn only_a_server_of_the_same_ensemble_counts_and_may_tell_a_newer_list() {
+    for (id, lines, is_member) in [
+        // Another ensemble, in which the machine has a new id, that of another member, or its old one.
+        (4, "server.1=zk4:1:2 server.2=zk5:1:2 server.4=zk3:1:2", false),
+        (2, "server.1=zk4:1:2 server.2=zk3:1:2 server.3=zk6:1:2", false),
+        (3, "server.1=zk4:1:2 server.2=zk5:1:2 server.3=zk3:1:2", false),
+        // Hidden hosts.
+        (4, "server.1=0.0.0.0:1:2 server.4=0.0.0.0:3:4", false),
+        (3, "server.1=0.0.0.0:1:2 server.3=0.0.0.0:3:4", true),
+        // A member has moved, the others were replaced, or the machine was added again.
+        (3, "server.1=zk1:1:2 server.2=zk5:1:2 server.3=0.0.0.0:1:2", true),
+        (3, "server.3=zk3:1:2 server.4=zk4:1:2 server.5=zk5:1:2", true),
+        (4, "server.1=zk1:1:2 server.2=zk2:1:2 server.4=zk3:1:2", true),
+    ] {
+        let newer = format!("{}\nversion=200000001", lines.replace(' ', "\n"));
+        let found = Visit { id: Some(ServerId(id)), ..serving(3, Role::Follower, &newer) };
+        let roster = roster(serving(1, Role::Leader, WITH_PORTS), vec![found, serving(2, Role::Follower, WITH_PORTS)]);
+
+        let expected = Ensemble::parse(if is_member { &newer } else { WITH_PORTS }).unwrap();
+        assert_eq!(roster.ensemble, Some(expected), "{lines}");
+        if !is_member {
+            assert_eq!(presences(&roster), [Serves, Serves, Down], "{lines}");
+        }
     }
 }

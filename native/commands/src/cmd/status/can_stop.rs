@@ -182,6 +182,9 @@ impl Inquiry<'_> {
 
     /// How to ask a member, or why it can't be asked. `None` if its address is unknown.
     fn contact(&self, member: &MemberStatus) -> Option<Result<Contact, Concern>> {
+        if member.is_displaced && member.presence.is_missing() {
+            return Some(Err(Concern::Down));
+        }
         Some(match member.status.as_ref()? {
             Ok(_) => Ok(Contact::at(member.address.clone()?, self.route.tls.clone())),
             // The other servers have it, so only the way from here is closed.

@@ -21,6 +21,7 @@ pub struct Row<'a> {
     pub is_given: bool,
     epoch: Option<Epoch>,
     sought_at: Option<&'a (HostPort, Result<ServerStatus, StatusError>)>,
+    is_displaced: bool,
 }
 
 /// The given servers in their order. If the roster has further members, all are in the order of their ids.
@@ -58,6 +59,7 @@ impl<'a> Row<'a> {
             is_given: true,
             epoch: server.epoch,
             sought_at: None,
+            is_displaced: false,
         }
     }
 
@@ -73,6 +75,7 @@ impl<'a> Row<'a> {
             is_given: false,
             epoch: member.epoch,
             sought_at: member.sought_at.as_ref(),
+            is_displaced: member.is_displaced,
         }
     }
 
@@ -139,6 +142,9 @@ impl<'a> Row<'a> {
     fn obstacle(&self) -> String {
         match (self.status, self.sought_at) {
             (Some(Err(error)), _) => in_few_words(error),
+            (_, Some((address, _))) if self.is_displaced => {
+                format!("the server at {address} belongs to another ensemble")
+            }
             (_, Some((address, Ok(_)))) => format!("the server at {address} runs standalone"),
             (_, Some((address, Err(error)))) => format!("{address}: {}", in_few_words(error)),
             (_, None) => "its client port was not found".into(),

@@ -17,6 +17,7 @@ fn member(presence: Presence) -> MemberStatus {
         address: None,
         status: None,
         sought_at: None,
+        is_displaced: false,
         epoch: None,
         presence,
     }
