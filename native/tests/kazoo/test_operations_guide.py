@@ -284,6 +284,12 @@ class Guide(unittest.TestCase):
         self.stop_application()
         self.expect(FOUR)
 
+        self.start_application()
+        apply_template(THREE)
+        self.follow("Remove a server by restart")
+        self.stop_application()
+        self.expect(THREE)
+
     # -- Security
 
     def test_the_example_keeps_strangers_out(self):

@@ -245,6 +245,19 @@ class Waiting(StatusTest):
             server.start()
         self.assertIn("4 of 4", zebu("status", new.config, "--wait").stdout)
 
+    def test_restarts_that_remove_a_voter_are_told_when_writes_pause(self):
+        *remaining, removed = self.prepare(size=4).start().servers.values()
+        removed.stop()
+        for server in remaining:
+            server.config.write_text(re.sub(r"(?m)^server\.4=.*$", "", server.config.read_text()))
+
+        for server, expected in zip(remaining, ["writes may pause", "writes may pause", "yes: a quorum"], strict=True):
+            self.ensemble.all_serve()
+            code, output = zebu_result("status", server.config, "--can-stop", "--wait=20", "--best-effort")
+            self.assertEqual((code, expected in output), (0, True), output)
+            server.stop()
+            server.start()
+
     def test_it_does_not_wait_for_an_answer_that_cannot_change(self):
         server = self.prepare(size=2).start()[1]
         code, output = zebu_result("status", server.config, "--can-stop", "--wait")

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 use zebu_client::client::HostPort;
-use zebu_live::health::{Caveat, Concern, ServerConcern, StopVerdict};
+use zebu_live::health::{Caveat, Concern, Evidence, ServerConcern, StopVerdict};
 use zebu_protocol::config::Ensemble;
 use zebu_protocol::id::ServerId;
 
@@ -46,6 +46,8 @@ pub struct CanStop {
     caveats: Vec<Caveat>,
     /// Whether it isn't "yes", but waiting can't make it better.
     pub is_lasting: bool,
+    /// The voter that is being removed by restarts, if the answer is "no" only because the others still count it.
+    leaving: Option<ServerId>,
     /// Whether no server has answered.
     is_silent: bool,
 }
@@ -106,6 +108,7 @@ impl Inquiry<'_> {
             verdict: StopVerdict::NoMembers,
             caveats: Vec::new(),
             is_lasting: false,
+            leaving: None,
             is_silent,
         };
         if is_silent && !self.trusts_refusal {
@@ -130,7 +133,7 @@ impl Inquiry<'_> {
 
     async fn examine(&self, id: ServerId, roster: &Roster) -> CanStop {
         let evidence = self.examination(roster).run().await;
-        let mut verdict = evidence.can_stop(id);
+        let mut verdict = verdict_for(id, &evidence);
         if verdict == StopVerdict::AlreadyOut && may_work_unseen(id, roster) {
             let unseen =
                 roster.unknown().into_iter().map(|server| ServerConcern { server, concern: Concern::NotFound });
@@ -141,8 +144,22 @@ impl Inquiry<'_> {
             Some(address) => format!("server {id} ({address})"),
             None => format!("server {id}"),
         };
-        let (caveats, is_lasting) = (evidence.caveats(&verdict), verdict.is_lasting());
-        CanStop { server, verdict, caveats, is_lasting, is_silent: false }
+        let leaving = self.leaving_voter(&verdict);
+        let (caveats, is_lasting) = (evidence.caveats(&verdict), verdict.is_lasting() || leaving.is_some());
+        CanStop { server, verdict, caveats, is_lasting, leaving, is_silent: false }
+    }
+
+    /// The stopped voter that the `zoo.cfg` no longer lists, if nothing else is wrong. Nobody will start it again.
+    fn leaving_voter(&self, verdict: &StopVerdict) -> Option<ServerId> {
+        let StopVerdict::TooFew(findings) = verdict else { return None };
+        let listed = self.route.endpoints.as_ref()?.ensemble.as_ref()?;
+
+        // The lists differ until the last restart.
+        let faults: Vec<_> = findings.iter().filter(|one| !matches!(one.concern, Concern::OtherVoters(_))).collect();
+        match faults[..] {
+            [ServerConcern { server, concern: Concern::Down }] if listed.member(*server).is_none() => Some(*server),
+            _ => None,
+        }
     }
 
     /// Whether the target is down or has no leader, if no server tells the members.
@@ -206,6 +223,22 @@ impl Inquiry<'_> {
     }
 }
 
+/// While members are changed by restarts, the server to stop may be the last one with the old list. That list ends with it.
+fn verdict_for(id: ServerId, evidence: &Evidence) -> StopVerdict {
+    let verdict = evidence.can_stop(id);
+    let mut afterwards = evidence.clone();
+    match (&verdict, afterwards.servers.get_mut(&id)) {
+        // A second list is that of an open reconfiguration, which the others may still get.
+        (StopVerdict::TooFew(_), Some(server)) if server.members.len() == 1 => server.members.clear(),
+        _ => return verdict,
+    }
+
+    match afterwards.can_stop(id) {
+        yes @ (StopVerdict::QuorumRemains(_) | StopVerdict::Election(_)) => yes,
+        _ => verdict,
+    }
+}
+
 fn check_ids(given: &[GivenServer]) -> Result<(), QuestionError> {
     for (index, server) in given.iter().enumerate() {
         if let Some(id) = server.id
@@ -252,6 +285,12 @@ impl CanStop {
             return "no server answers. Check the address, the port and the options for TLS. If all servers are down, \
                     start them"
                 .into();
+        }
+        if let Some(id) = self.leaving {
+            return format!(
+                "server {id} is down and no longer in the zoo.cfg, but the servers that have not restarted still count \
+                 it. So writes may pause until this one is back"
+            );
         }
         self.verdict.to_string()
     }
