@@ -191,6 +191,9 @@ class Members(StatusTest):
             server.start()
         self.assertEqual(zebu("status", server.config, "--wait").returncode, 0)
 
+        code, output = zebu_result("status", server.address, "--wait=5")
+        self.assertEqual((code, "expects TLS, so waiting won't help" in output), (1, True), output)
+
         trusting = [server.address, "--ca", authority.path]
         self.assertTrue(
             all("role" in one for one in report(*trusting, "--cert", folder / "key.pem", "--all")["members"])

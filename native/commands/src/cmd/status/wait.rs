@@ -66,6 +66,12 @@ pub async fn until_yes(mut asker: Asker<'_>, limit: Duration) -> Result<Reply, Q
             continue;
         }
 
+        // Unlike a failed handshake, this doesn't come from a restart.
+        if let Some(server) = reply.roster.given.iter().find(|server| server.status == Err(StatusError::ExpectsTls)) {
+            say_error!("zebu status: {} expects TLS, so waiting won't help", server.address);
+            return Ok(reply);
+        }
+
         let Obstacle { text, remedy } = obstacle(asker.question, &reply);
         match remedy {
             None => hopeful_at = Instant::now(),
