@@ -37,9 +37,13 @@ pub fn has_any_answer(roster: &Roster) -> bool {
     row::all(roster).iter().filter_map(|row| row.status).any(is_answer)
 }
 
-/// Whether the given servers are healthy, and all other members too.
+/// Whether the given servers are healthy members, and all other members are healthy too.
 pub fn do_all_serve(roster: &Roster) -> Answer {
     let rows = row::all(roster);
+    if rows.iter().any(|row| row.is_outsider) {
+        return Answer::No;
+    }
+
     let has_hung_disk = rows.iter().filter_map(Row::serving).any(|status| status.is_disk_hung);
     if !is_healthy(&roster.given) || has_hung_disk || row::leaders(&rows).len() > 1 || !roster.missing().is_empty() {
         return Answer::No;

@@ -19,6 +19,8 @@ pub struct Row<'a> {
     pub presence: Option<Presence>,
     pub is_leader: bool,
     pub is_given: bool,
+    /// Whether it has an id that the ensemble doesn't list.
+    pub is_outsider: bool,
     epoch: Option<Epoch>,
     sought_at: Option<&'a (HostPort, Result<ServerStatus, StatusError>)>,
     is_displaced: bool,
@@ -49,6 +51,7 @@ pub fn leaders<'a, 'b>(rows: &'b [Row<'a>]) -> Vec<&'b Row<'a>> {
 
 impl<'a> Row<'a> {
     pub fn of_given(server: &'a GivenServer, roster: &Roster) -> Row<'a> {
+        let has_list = roster.ensemble.is_some() && !roster.is_standalone;
         Row {
             id: server.id,
             name: server.address.to_string(),
@@ -57,6 +60,7 @@ impl<'a> Row<'a> {
             presence: server.id.and_then(|id| roster.members.get(&id)).map(|member| member.presence),
             is_leader: server.id.is_some() && server.id == roster.leader,
             is_given: true,
+            is_outsider: has_list && server.id.is_some_and(|id| !roster.members.contains_key(&id)),
             epoch: server.epoch,
             sought_at: None,
             is_displaced: false,
@@ -73,6 +77,7 @@ impl<'a> Row<'a> {
             presence: Some(member.presence),
             is_leader: roster.leader == Some(id),
             is_given: false,
+            is_outsider: false,
             epoch: member.epoch,
             sought_at: member.sought_at.as_ref(),
             is_displaced: member.is_displaced,

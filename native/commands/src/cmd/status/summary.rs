@@ -29,7 +29,8 @@ pub fn of(roster: &Roster, has_searched: bool) -> String {
 /// How many servers serve, and which one leads.
 fn service(rows: &[Row<'_>]) -> String {
     let serves = |row: &&Row<'_>| row.serving().is_some() || row.presence.is_some_and(Presence::is_present);
-    let count = format!("servers serving clients: {} of {}", rows.iter().filter(serves).count(), rows.len());
+    let counted = || rows.iter().filter(|row| !row.is_outsider);
+    let count = format!("servers serving clients: {} of {}", counted().filter(serves).count(), counted().count());
 
     match (&row::leaders(rows)[..], rows.iter().find(|row| row.is_leader)) {
         ([newest, _, ..], _) => {
@@ -49,7 +50,7 @@ fn remarks(row: &Row<'_>, roster: &Roster, servers: usize) -> Vec<String> {
 
     if row.role() == Some(Role::Standalone) && servers > 1 {
         remarks.push(format!("{name} is standalone, so it shares no data with the others"));
-    } else if row.id.is_some() && row.presence.is_none() && roster.ensemble.is_some() {
+    } else if row.is_outsider {
         remarks.push(format!("{name} is no member of this ensemble: it was removed, or has not been added"));
     } else if row.presence == Some(Presence::Idle)
         && row.status == Some(&Err(StatusError::NotServing))

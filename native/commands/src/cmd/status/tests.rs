@@ -3,6 +3,7 @@ use crate::client::roster::{GivenServer, MemberStatus, Presence, Roster};
 use crate::client::server_status::{Role, ServerStatus, StatusError};
 use serde_json::json;
 use zebu_client::client::HostPort;
+use zebu_live::health::Answer;
 use zebu_protocol::config::{Ensemble, MemberKind};
 use zebu_protocol::id::{Epoch, ServerId};
 
@@ -93,6 +94,17 @@ fn the_summary_points_to_the_log_of_a_member_that_stays_out() {
     roster.members.insert(ServerId(1), member(Presence::Idle));
     roster.leader = Some(ServerId(2));
     assert!(summary::of(&roster, false).contains("zk:1 has not joined the leader"));
+}
+
+#[test]
+fn a_server_that_is_no_member_is_not_counted_and_gets_no_yes() {
+    let mut roster = roster(vec![server(Role::Follower, 1)]);
+    roster.given[0].id = Some(ServerId(2));
+    roster.ensemble = Ensemble::parse("server.1=a:1:2").ok();
+    roster.members.insert(ServerId(1), member(Presence::InSync));
+
+    assert!(summary::of(&roster, true).contains("1 of 1. zk:1 is no member"));
+    assert_eq!(health::do_all_serve(&roster), Answer::No);
 }
 
 #[test]

@@ -130,6 +130,11 @@ fn obstacle(question: Question<'_>, reply: &Reply) -> Obstacle {
     }
 
     let rows = row::all(roster);
+    if let Some(row) = rows.iter().find(|row| row.is_outsider) {
+        let remedy = Some("add it to the ensemble, or ask a member");
+        return Obstacle { text: format!("{} (it is no member)", row.name), remedy };
+    }
+
     let awaited: Vec<_> = rows.iter().filter_map(|row| awaited_server(question, row)).collect();
     let text = if awaited.is_empty() { summary_in_one_line(roster) } else { awaited.join(", and for ") };
     let is_stuck = reply.answer == Answer::Unknown && roster.unknown().iter().any(|id| is_out_of_reach(*id, roster));
