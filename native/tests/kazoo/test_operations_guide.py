@@ -433,6 +433,12 @@ class Guide(unittest.TestCase):
         self.follow("Replace a machine or a disk")
         self.on("zk1", "zebu status zk3:2183")
 
+    def test_the_service_starts_with_its_data_elsewhere(self):
+        for host, preparation in (("zk1", "true"), ("zk2", "mkdir /srv/data")):
+            output = self.on(host, f"{preparation}; zebu init /etc/zebu --data-dir /srv/data --log-dir /srv/log")
+            self.assertIn("ReadWritePaths=/srv/data", output)
+            self.on(host, "systemctl start zebu; zebu status --wait=30; zebu cli create /a; ls /srv/log/*/log.*")
+
     def test_a_deleteall_is_undone(self):
         self.begin()
         self.on("zk1", "zebu cli create /app; zebu cli create /app/config needed")

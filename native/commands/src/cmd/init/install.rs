@@ -46,8 +46,7 @@ pub fn install(plan: &Plan, place: &Place) -> Result<Vec<String>, InitError> {
         return Err(InitError::Exists(old.path.clone()));
     }
 
-    // The package has given its data directory to the server's user.
-    let owned_like = if place.data_dir.exists() { &place.data_dir } else { &place.dir };
+    let owned_like = &place.owned_like;
     create_directories(place, owned_like)?;
     let (config, unfinished) = (place.dir.join(names::CONFIG), place.dir.join(UNFINISHED));
     let text = plan.config(&place.dir, &place.data_dir, place.log_dir.as_deref());

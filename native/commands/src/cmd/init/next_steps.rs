@@ -9,13 +9,13 @@ use std::path::Path;
 use zebu_protocol::config::MemberKind;
 use zebu_server::platform::user::shell_word;
 
-/// The directories of the package. Its service uses them, and the commands find them without an option.
-const PACKAGE: (&str, &str) = (DEFAULT_DIR, "/var/lib/zebu");
+/// The only directory for data in which the package's service may write.
+const PACKAGE_DATA_DIR: &str = "/var/lib/zebu";
 
 pub fn lines(plan: &Plan, place: &Place) -> Vec<String> {
     let mut lines = remarks(plan, place);
     let config = word(&place.dir.join(names::CONFIG));
-    let is_package = (place.dir.as_path(), place.data_dir.as_path()) == (Path::new(PACKAGE.0), Path::new(PACKAGE.1));
+    let is_package = place.dir == Path::new(DEFAULT_DIR) && Path::new(PACKAGE_DATA_DIR).exists();
     let server = if is_package { String::new() } else { format!(" -s {config}") };
 
     if let Some(own) = &plan.own
@@ -24,6 +24,10 @@ pub fn lines(plan: &Plan, place: &Place) -> Vec<String> {
         lines.extend(for_the_others(own, plan, place));
     }
     if is_package {
+        for dir in [&place.data_dir].into_iter().chain(&place.log_dir).filter(|dir| !dir.starts_with(PACKAGE_DATA_DIR))
+        {
+            lines.push(format!("Run `systemctl edit zebu`, and add [Service] and ReadWritePaths={}", dir.display()));
+        }
         lines.push("Start the server:  systemctl enable --now zebu".into());
     } else {
         lines.push(format!("Start the server:  zebu serve {config}"));

@@ -35,6 +35,8 @@ pub struct Place {
     pub dir: PathBuf,
     pub data_dir: PathBuf,
     pub log_dir: Option<PathBuf>,
+    /// A directory of the server's user. What root writes must belong to that user.
+    pub owned_like: PathBuf,
     pub before: Before,
     /// The `zoo.cfg` that is replaced, unless it is the sample.
     pub old_config: Option<ConfigText>,
@@ -68,8 +70,12 @@ impl Place {
             return Err(InitError::Running(data_dir));
         }
         let used = dir_with_data(&folders, data_dir.join(new_mark::NAME).exists())?;
+        // The package has given its data directory to that user, also if the data is to go elsewhere.
+        let old_data_dir = old.as_ref().and_then(|old| old.get("dataDir")).map(Path::new);
+        let owned_like = old_data_dir.into_iter().chain([&*data_dir]).find(|dir| dir.exists()).unwrap_or(&dir).into();
+
         let old_config = old.filter(|old| !old.entries().eq(SAMPLE));
-        let place = Place { has_data: used.is_some(), dir, data_dir, log_dir, before, old_config };
+        let place = Place { has_data: used.is_some(), dir, data_dir, log_dir, owned_like, before, old_config };
         if let Some(data) = used
             && !place.may_keep_data(args)
         {
