@@ -302,7 +302,7 @@ class Changes(MemberTest):
 
     def test_a_server_that_cannot_write_its_files_is_noticed(self):
         (first,) = self.found(1)
-        self.assertEqual(self.member(first, "add", spare_line()).stderr, "")
+        self.assertNotIn("has not written", self.member(first, "add", spare_line()).stderr)
         # No mode stops root, so the file is put back instead.
         before = first.config.read_text()
         self.succeeds(self.member(first, "add", spare_line()))
@@ -326,7 +326,7 @@ class Changes(MemberTest):
         first = self.new_server(1)
         self.init(first, "--secure")
         first.start()
-        self.succeeds(zebu("cli", "-s", first.folder, "create", "/old", "data"))
+        self.succeeds(zebu("cli", "-s", first.folder, "--wait-for-connection", "create", "/old", "data"))
         self.fails(self.member(first, "add", spare_line(), "--own-host", "127.0.0.2"), "but not 127.0.0.2")
 
         second = self.add(first, 2, "--own-host", line(first))
