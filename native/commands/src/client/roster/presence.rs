@@ -102,6 +102,12 @@ impl<'a> Witnesses<'a> {
         self.placement.visit_of(id).is_some_and(|visit| visit.status == Err(StatusError::Stalled))
     }
 
+    /// The same at a port that is only a guess.
+    fn may_be_stalled(&self, id: ServerId) -> bool {
+        self.placement.visit_of(id).is_none()
+            && self.findings.vain_visit(id).is_some_and(|visit| visit.status == Err(StatusError::Stalled))
+    }
+
     /// The leader or a learner of this member, if that has not heard from it lately.
     fn missed_by(&self, id: ServerId) -> Option<ServerId> {
         self.views().find(|view| view.silent.contains(&id)).map(|view| view.server)
@@ -140,7 +146,8 @@ impl<'a> Witnesses<'a> {
 
     pub fn voters_out_of_sync(&self) -> Option<u64> {
         // `mntr` counts a silent server until `syncLimit`.
-        if self.members().any(|(id, _)| self.is_stalled(id) || self.is_missed_by_leader(id)) {
+        let is_silent = |id| self.is_stalled(id) || self.may_be_stalled(id) || self.is_missed_by_leader(id);
+        if self.members().any(|(id, _)| is_silent(id)) {
             return None;
         }
 
@@ -228,6 +235,11 @@ impl<'a> Witnesses<'a> {
         let leading = self.leading?;
         if let Some(learners) = leading.view.as_ref().and_then(|view| view.learners.as_ref()) {
             return Some(learners.contains(&id));
+        }
+
+        // `mntr` counts a frozen server until `syncLimit`.
+        if self.may_be_stalled(id) {
+            return None;
         }
 
         // `mntr` only has numbers. They decide if all are in sync, or none besides those that are seen to serve.

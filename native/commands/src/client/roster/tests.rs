@@ -63,6 +63,16 @@ fn a_frozen_member_does_not_serve_although_its_leader_still_counts_it() {
 }
 
 #[test]
+fn a_member_that_is_frozen_at_a_guessed_port_is_not_taken_for_one_in_sync() {
+    let mut leader = serving(1, Role::Leader, WITHOUT_PORTS);
+    leader.counters.voters = Some(3);
+    leader.counters.synced_followers = Some(2);
+
+    let roster = roster(leader, vec![silent(2, StatusError::Stalled), serving(3, Role::Follower, WITHOUT_PORTS)]);
+    assert_eq!((presences(&roster), roster.margin()), (vec![Serves, Unknown, Serves], Margin::Unknown));
+}
+
+#[test]
 fn a_refusal_only_counts_at_a_known_port() {
     for (lines, expected) in [(WITH_PORTS, Down), (WITHOUT_PORTS, Unknown)] {
         let roster = roster(serving(1, Role::Follower, lines), vec![serving(2, Role::Leader, lines), refusing(3)]);
