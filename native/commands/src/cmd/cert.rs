@@ -198,7 +198,9 @@ fn validity(expires: Timestamp) -> String {
 }
 
 fn warn(warnings: &[String]) {
-    warnings.iter().for_each(|warning| say_error!("zebu cert: warning: {warning}"));
+    for warning in warnings {
+        say_error!("zebu cert: warning: {warning}");
+    }
 }
 
 fn authority(cfg: &ZooCfg, remedy: &'static str) -> Result<Authority, CertError> {
@@ -223,7 +225,9 @@ fn renew(mut cfg: ZooCfg, flags: &CertificateFlags, days: u16) -> Result<(), Cer
     // A running server reads its file at any time, so the new one is tried under another name.
     let new = file.with_extension("pem.new");
     files::write(&new, key_store.as_bytes(), Readers::Owner, Some(&cfg.data_dir))?;
-    ports(&mut cfg).into_iter().for_each(|port| port.key_store.file.clone_from(&new));
+    for port in ports(&mut cfg) {
+        port.key_store.file.clone_from(&new);
+    }
     let Trial { errors, warnings } = Trial::of(&cfg).renamed(&new, flags.cert.as_deref().unwrap_or(&file));
     if !errors.is_empty() {
         remove(&new)?;

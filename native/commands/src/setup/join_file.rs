@@ -227,7 +227,8 @@ fn is_valid_on_every_host(address: &str) -> bool {
     address == "localhost" || ip.is_ok_and(|ip| ip.is_loopback() || ip.is_unspecified())
 }
 
-/// Whether a file of this name stays in the server's directory, and is none that each server has for itself.
+/// Whether a join file may carry a file of this name. The name must have no directory, and must not be that of a file
+/// which each server makes for itself.
 fn is_allowed_name(name: &str) -> bool {
     let is_plain = name.chars().all(|c| c.is_alphanumeric() || "._-".contains(c));
     let is_reserved = name.starts_with(names::CONFIG) || [names::KEY_STORE, names::JOIN_FILE, "data"].contains(&name);

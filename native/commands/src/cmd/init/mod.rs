@@ -42,7 +42,9 @@ struct Report {
 pub fn run(args: &Args) -> ExitCode {
     match execute(args) {
         Ok(Report { text, warnings }) => {
-            warnings.iter().for_each(|warning| say_error!("zebu init: warning: {warning}"));
+            for warning in warnings {
+                say_error!("zebu init: warning: {warning}");
+            }
             say!("{text}");
             ExitCode::SUCCESS
         }
