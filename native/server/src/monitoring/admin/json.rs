@@ -1,6 +1,7 @@
 //! JSON in the format of Apache's AdminServer (Jackson's pretty printer): spaces around colons, arrays on one line,
 //! fields in insertion order.
 
+use crate::monitoring::introspection::pace::give_way;
 use crate::support::printable::printable_lines;
 use serde::Serialize;
 use serde::ser::{SerializeMap as _, Serializer};
@@ -48,7 +49,8 @@ struct Jackson {
 
 impl Jackson {
     fn new_line<W: ?Sized + Write>(&self, writer: &mut W) -> io::Result<()> {
-        write!(writer, "\n{:width$}", "", width = 2 * self.depth)
+        writer.write_all(b"\n")?;
+        (0..self.depth).try_for_each(|_| writer.write_all(b"  "))
     }
 }
 
@@ -66,6 +68,7 @@ impl Formatter for Jackson {
     }
 
     fn begin_array_value<W: ?Sized + Write>(&mut self, writer: &mut W, first: bool) -> io::Result<()> {
+        give_way();
         writer.write_all(if first { b" " } else { b", " })
     }
 

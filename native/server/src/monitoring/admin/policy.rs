@@ -7,6 +7,7 @@ use crate::audit::AuditResult;
 use crate::config_file::{ClientAuth, RestorePolicy};
 use crate::context::ServerContext;
 use crate::monitoring::introspection::background::ACLS;
+use crate::monitoring::introspection::pace::give_way;
 use crate::stream::{Guard, OnDenial};
 use axum::body::Body;
 use axum::http::{Response, StatusCode};
@@ -191,7 +192,7 @@ impl Attempt {
             return Ok(());
         }
 
-        let mut all = acls.lists.iter().map(|(_, acl)| acl);
+        let mut all = acls.lists.iter().map(|(_, acl)| acl).inspect(|_| give_way());
         let passes = match self.action {
             Action::ShedConnections => true,
             Action::ListPaths | Action::Events | Action::Inspect => all.all(|acl| self.may(perms::READ, acl)),

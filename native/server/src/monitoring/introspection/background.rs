@@ -1,8 +1,9 @@
 //! Keeps long responses to four-letter words and AdminServer commands from delaying clients.
 //!
-//! Such a response is made on tokio's pool for blocking work, and reads the tree in steps. Each kind of work has its
-//! own `Queue`, so that a slow kind doesn't delay a quick one.
+//! Such a response is made on tokio's pool for blocking work, reads the tree in steps, and shares its core (see
+//! [`pace`]). Each kind of work has its own `Queue`, so that a slow kind doesn't delay a quick one.
 
+use super::pace::{self, give_way};
 use crate::context::ServerContext;
 use std::sync::Arc;
 use tokio::sync::Mutex;
@@ -52,7 +53,7 @@ impl Queue {
         let job: Box<dyn FnOnce() -> T + Send> = Box::new(move || {
             // The job holds the lock, because the job keeps running if the client leaves and this future is dropped.
             let _turn = turn;
-            job(&context)
+            pace::in_turns(|| job(&context))
         });
 
         match tokio::task::spawn_blocking(job).await {
@@ -111,6 +112,7 @@ pub(super) fn in_steps<T>(
 ) -> Result<Vec<T>, ListTooLong> {
     let mut all = Vec::new();
     loop {
+        give_way();
         let step = store.read(|state| after(state, all.last()));
         for item in &step {
             budget.take(path_bytes(item))?;

@@ -1,6 +1,7 @@
 //! The recent changes of a path, for the AdminServer's command `znode_changes`. They are read from the transaction log,
 //! newest file first, so they cost nothing until somebody asks.
 
+use super::pace::give_way;
 use crate::context::ServerContext;
 use crate::store::log::source;
 use crate::support::files::{self, FileError, ReadAhead};
@@ -87,6 +88,7 @@ impl Scan {
         while let Some(record) = records.next_record()?
             && record.zxid <= upto
         {
+            give_way();
             scan.bytes = record.end;
             let span = scan.span.get_or_insert(Span { first: record.zxid, last: record.zxid });
             span.last = record.zxid;

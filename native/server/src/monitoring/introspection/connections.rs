@@ -1,5 +1,6 @@
 //! Client connections.
 
+use super::pace::give_way;
 use crate::clients::client_conns::Transport;
 use crate::clients::conn_stats::ConnStatsSnapshot;
 use crate::context::ServerContext;
@@ -54,6 +55,7 @@ impl ServerContext {
         let (former, open) = self.conns.former_and_open();
         let mut latest = HashMap::new();
         for conn in former.latest().copied().chain(open.iter().filter_map(|handle| handle.session_conn())) {
+            give_way();
             let is_open = conn.disconnected_ms.is_none();
             latest.insert(conn.session, LatestConnection { remote: conn.remote, is_open });
         }
@@ -88,6 +90,7 @@ impl ServerContext {
 
         let all = self.conns.all();
         let connections = all.iter().map(|conn| {
+            give_way();
             let asks = asking == Some(conn.id);
             let mut stats = conn.stats.snapshot();
             if asks {

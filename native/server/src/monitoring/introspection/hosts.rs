@@ -1,6 +1,7 @@
 //! The clients of this server by host, and single sessions. The time for this grows with the number of connections, not
 //! with that of watches or znodes. The tree is locked for one session at a time.
 
+use super::pace::give_way;
 use crate::clients::client_conns::ConnHandle;
 use crate::clients::former::{FormerConns, SessionConn};
 use crate::clients::host_rates::RequestsByHost;
@@ -24,6 +25,7 @@ impl ServerContext {
         let mut table = Table::default();
         // The caller has just asked for the view, and the server may not have closed that connection yet.
         for handle in census.open.iter().filter(|handle| !handle.stats.has_sent_word.load(Relaxed)) {
+            give_way();
             table.row(handle.remote.ip()).connections += 1;
         }
         for (host, refusal) in self.conns.refusals.recent(census.now_ms) {
@@ -104,11 +106,16 @@ impl Census<'_> {
         let former = self.former.latest().map(|&conn| KnownConn { conn, open_id: None });
         let open =
             |handle: &Arc<ConnHandle>| Some(KnownConn { conn: handle.session_conn()?, open_id: Some(handle.id) });
-        former.chain(self.open.iter().filter_map(open))
+        former.chain(self.open.iter().filter_map(open)).inspect(|_| give_way())
     }
 
     fn add_sessions(&self, table: &mut Table) {
-        let latest: BTreeMap<SessionId, KnownConn> = self.conns().map(|known| (known.conn.session, known)).collect();
+        // `collect` would sort all connections at once, without giving way.
+        let mut latest = BTreeMap::new();
+        for known in self.conns() {
+            latest.insert(known.conn.session, known);
+        }
+
         for (id, known) in latest {
             let host = known.conn.remote.ip();
             match self.session(id, Some(known)) {
@@ -149,6 +156,7 @@ impl Census<'_> {
     fn requests(&self) -> RequestsByHost {
         let mut by_host: RequestsByHost = self.former.totals().map(|(host, totals)| (*host, totals.requests)).collect();
         for handle in &self.open {
+            give_way();
             by_host.entry(handle.remote.ip()).or_default().add(handle.stats.requests());
         }
         by_host
@@ -183,6 +191,7 @@ impl Census<'_> {
 
     /// `latest` is the session's latest connection to this server.
     fn session(&self, id: SessionId, latest: Option<KnownConn>) -> (Session, SessionState) {
+        give_way();
         let open_id = latest.and_then(|known| known.open_id);
         let (global_timeout_ms, watches, ephemerals) = self.context.tree.read(|state| {
             let watches = open_id.map_or(0, |conn| state.watches.len_of(conn));

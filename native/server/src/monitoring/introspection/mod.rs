@@ -10,6 +10,7 @@ mod disk_space;
 pub mod environment;
 mod hosts;
 pub mod monitor;
+pub mod pace;
 pub mod quorum;
 pub mod sessions;
 pub mod statistics;

@@ -1,5 +1,6 @@
 //! Walks the whole tree to find where it is large or grows. The tree is locked for one znode at a time.
 
+use super::pace::give_way;
 use crate::context::ServerContext;
 use crate::support::clock::wall_millis;
 use std::sync::Arc;
@@ -12,9 +13,6 @@ use zebu_protocol::wire::record::{Id, perms};
 
 /// The longest time of a walk.
 const MAX_WALK_TIME: Duration = Duration::from_secs(5);
-
-/// After this time the walk offers its core to other threads. They would otherwise wait for a whole time slice.
-const TURN: Duration = Duration::from_micros(100);
 
 impl ServerContext {
     /// The subtrees that stand out. A znode that `ids` may not read, and all below it, count for its parent.
@@ -76,21 +74,16 @@ impl Walk<'_> {
     /// Returns whether all znodes were visited.
     fn run(&mut self, deadline: Instant) -> bool {
         self.visit(0, true);
-        let mut turn_ends = Instant::now() + TURN;
         while let Some(parent) = self.parents.last_mut() {
             let Some(name) = parent.next_child() else {
                 self.parents.pop();
                 continue;
             };
 
-            let now = Instant::now();
-            if now > deadline {
+            if Instant::now() > deadline {
                 return false;
             }
-            if now > turn_ends {
-                std::thread::yield_now();
-                turn_ends = Instant::now() + TURN;
-            }
+            give_way();
 
             self.path.truncate(parent.path_bytes);
             self.path.push('/');

@@ -2,6 +2,7 @@
 
 use super::background::{ListBudget, ListTooLong, STEP, in_steps};
 use super::connections::LatestConnection;
+use super::pace::give_way;
 use super::sessions::PathsBySession;
 use crate::context::ServerContext;
 use std::sync::Arc;
@@ -80,6 +81,7 @@ impl ServerContext {
 
         let mut found = Watchers::default();
         for conn in self.conns.all() {
+            give_way();
             let Some(session) = conn.session() else { continue };
             for (path, (watch, kind)) in &wanted {
                 if !self.tree.read(|state| state.watches.has(conn.id, path, *watch)) {

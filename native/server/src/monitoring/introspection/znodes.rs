@@ -1,5 +1,6 @@
 //! Single znodes, their children, and a search for paths. Each shows only what its reader's identities permit.
 
+use super::pace::give_way;
 use crate::context::ServerContext;
 use crate::stream::Filter;
 use std::collections::VecDeque;
@@ -82,6 +83,7 @@ impl ServerContext {
                 if begun.elapsed() > MAX_SEARCH_TIME {
                     return Found { is_complete: false, ..found };
                 }
+                give_way();
 
                 let paths: Vec<String> = block.map(|name| child(&parent, name)).collect();
                 for path in &paths {
