@@ -521,6 +521,32 @@ mod tests {
         assert_eq!(refused(&mut heard).await, ServerId(1));
     }
 
+    /// The system closes the sockets of a killed process one after the other, so its port may still take a call.
+    #[tokio::test]
+    async fn a_killed_peer_that_resets_the_next_call_is_reported() {
+        for peer in [1, 3] {
+            let ports = free_ports().await;
+            let listener = TcpListener::bind(("127.0.0.1", ports[peer - 1])).await.expect("the peer's port");
+            let accept = async || timeout(TEST_TIMEOUT, listener.accept()).await.expect("in time").expect("called").0;
+            let (two, mut heard) = start(&config(2, ports).await).await;
+            let connection = if peer == 1 {
+                two.notify(ServerId(1), Notification { state: ServerState::Following, ..note(1) });
+                accept().await
+            } else {
+                as_three(ports[1]).await
+            };
+            sleep(STABLE_CONNECTION_AGE + Duration::from_millis(100)).await;
+
+            drop(connection);
+            let call = accept().await;
+            // The core's notification on the new connection must have left, since it would cause a call too.
+            sleep(Duration::from_millis(100)).await;
+            call.set_zero_linger().expect("set");
+            drop((listener, call));
+            assert_eq!(refused(&mut heard).await, ServerId(peer as i64));
+        }
+    }
+
     #[tokio::test]
     async fn a_peer_that_accepts_connections_has_a_reason_for_its_silence() {
         let ports = free_ports().await;

@@ -23,6 +23,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
 use tokio::sync::Notify;
+use tokio::sync::futures::Notified;
 use tokio::task::AbortHandle;
 use tokio::time::{sleep, timeout, timeout_at};
 use tracing::{debug, info, warn};
@@ -102,6 +103,8 @@ pub struct Peer {
     wake: Notify,
     /// Signals a new connection.
     connected: Notify,
+    /// Signals that the latest call has failed, and that the next one must not wait.
+    call_failed: Notify,
     reach: Reach,
     failed_checks: Refusals,
 }
@@ -117,6 +120,8 @@ struct Slot {
     /// Whether to connect now: the peer with the smaller id asked for it, or its connection ended and it has to be checked
     /// whether it is still running.
     should_call: bool,
+    /// Whether a stable connection has ended, and it is not known yet if the peer still runs.
+    may_have_stopped: bool,
     /// How many connections the peer has accepted since it last connected back.
     unanswered_calls: u32,
     /// The number of connections so far, which identifies the current one.
@@ -189,6 +194,7 @@ impl Peer {
             slot: Mutex::default(),
             wake: Notify::new(),
             connected: Notify::new(),
+            call_failed: Notify::new(),
             reach: Reach::new(id),
             failed_checks: Refusals::new(),
         }
@@ -397,6 +403,7 @@ impl Peer {
 
             let began = Instant::now();
             let connected = self.connected.notified();
+            let failed = self.call_failed.notified();
             match self.call(&rules).await {
                 Ok(channel) if self.id < rules.me => {
                     debug!("election port: connected to server {}", self.id);
@@ -407,30 +414,41 @@ impl Peer {
                     task::spawn(timeout(rules.connect_timeout, self.clone().close_call(channel)));
                     self.count_call(rules.me);
 
-                    // Another call would make the peer replace the connection that it is opening. On a slow link, that
-                    // could go on for ever.
-                    tokio::select! {
-                        () = connected => {}
-                        () = sleep((began.elapsed() * CALL_BACK_FACTOR).min(rules.connect_timeout)) => {}
-                    }
-
-                    // Suppose that a call reaches the peer after the peer has connected back. The peer then replaces
-                    // the new connection, which would cause the next call. A pause ends that cycle.
                     let is_repeated = called_at.is_some_and(|last| began - last < STABLE_CONNECTION_AGE);
                     called_at = Some(began);
-                    if is_repeated {
-                        sleep(CALL_INTERVAL).await;
+                    let limit = (began.elapsed() * CALL_BACK_FACTOR).min(rules.connect_timeout);
+                    tokio::select! {
+                        () = await_call_back(connected, limit, is_repeated) => {}
+                        () = failed => {}
                     }
                 }
                 Err(why) => {
                     let is_refused = matches!(why, Unreachable::Refused(_) | Unreachable::Wildcard(_));
                     self.reach.failed(why.to_string());
                     if is_refused {
+                        self.slot.lock().may_have_stopped = false;
                         deliver(Input::Refused { by: self.id });
+                    } else {
+                        self.repeat_check(&mut self.slot.lock());
                     }
                 }
             }
         }
+    }
+
+    /// Repeats a failed call once, if it had to show whether the peer still runs.
+    ///
+    /// The system closes the sockets of a killed process one after the other. So its port may take the call, and then
+    /// reset it. Only the next call is refused. Without that refusal, an election would wait for the peer's vote.
+    fn repeat_check(&self, slot: &mut Slot) {
+        if !slot.may_have_stopped {
+            return;
+        }
+
+        slot.may_have_stopped = false;
+        slot.should_call = true;
+        self.call_failed.notify_waiters();
+        self.wake.notify_one();
     }
 
     /// Whether a connection has to be opened. A request for one only counts once.
@@ -465,7 +483,10 @@ impl Peer {
                 }
             }
             Err(e) if e.kind() == io::ErrorKind::InvalidData => self.refused(&e.into()),
-            Err(e) => debug!("election port: server {} closed the connection: {e}", self.id),
+            Err(e) => {
+                debug!("election port: server {} closed the connection: {e}", self.id);
+                self.repeat_check(&mut self.slot.lock());
+            }
         }
     }
 
@@ -588,6 +609,9 @@ impl Peer {
         // The peer may have stopped. Then it refuses the call, and the core learns of that before its timeout.
         if since.elapsed() >= STABLE_CONNECTION_AGE {
             slot.should_call = true;
+            slot.may_have_stopped = true;
+        } else {
+            self.repeat_check(&mut slot);
         }
         if slot.waiting.is_some() || slot.should_call {
             self.wake.notify_one();
@@ -641,6 +665,7 @@ impl Peer {
 
         let mut slot = self.slot.lock();
         slot.is_unheard = false;
+        slot.may_have_stopped = false;
         slot.silent_connections = 0;
         if slot.was_refused {
             slot.was_refused = false;
@@ -694,5 +719,21 @@ impl Peer {
         if slot.is_unheard {
             slot.silent_connections += 1;
         }
+    }
+}
+
+/// Delays the next call to a peer that was asked to connect back.
+async fn await_call_back(connected: Notified<'_>, limit: Duration, is_repeated: bool) {
+    // Another call would make the peer replace the connection that it is opening. On a slow link, that could go on for
+    // ever.
+    tokio::select! {
+        () = connected => {}
+        () = sleep(limit) => {}
+    }
+
+    // Suppose that a call reaches the peer after the peer has connected back. The peer then replaces the new
+    // connection, which would cause the next call. A pause ends that cycle.
+    if is_repeated {
+        sleep(CALL_INTERVAL).await;
     }
 }
