@@ -633,6 +633,22 @@ mod tests {
         assert!(matches!(ended, Ok(0) | Err(_)), "{ended:?}");
     }
 
+    /// Both have lost their leader. The peer has noticed that first, and its vote came while this server still followed.
+    #[tokio::test]
+    async fn a_server_that_begins_to_look_asks_for_the_vote_that_it_has_ignored() {
+        let ports = free_ports().await;
+        let (one, mut heard) = start(&config(1, ports).await).await;
+        *one.says.lock() = Notification { state: ServerState::Following, ..note(1) };
+        let (mut stream, mut buf) = (as_three(ports[0]).await, BytesMut::new());
+        assert_eq!(read_note(&mut stream, &mut buf).await, 1);
+        stream.write_all(&note(2).frame()).await.expect("sent");
+        hear(&mut heard, (3, 2)).await;
+
+        one.notify(ServerId(3), note(2));
+        assert_eq!(read_note(&mut stream, &mut buf).await, 2);
+        assert_eq!(read_note(&mut stream, &mut buf).await, note(2).inquiry().round);
+    }
+
     fn hello(id: i64, at: &str) -> BytesMut {
         let mut hello = BytesMut::new();
         InitialMessage { server: ServerId(id), addresses: vec![at.into()] }.encode(&mut hello);

@@ -116,6 +116,8 @@ struct Slot {
     waiting: Option<Bytes>,
     /// An inquiry to send in addition.
     inquiry: Option<Inquiry>,
+    /// Whether this server's last notification to the peer said that it has a leader.
+    had_leader: bool,
     connection: Option<OpenConnection>,
     /// Whether to connect now: the peer with the smaller id asked for it, or its connection ended and it has to be checked
     /// whether it is still running.
@@ -163,7 +165,7 @@ impl Slot {
 /// A message that the peer answers with its current notification.
 struct Inquiry {
     message: Bytes,
-    /// Whether the core requested it. Otherwise it only checks the connection.
+    /// Whether the core needs the answer. Otherwise it only checks the connection.
     is_wanted: bool,
 }
 
@@ -246,12 +248,18 @@ impl Peer {
     pub fn notify(&self, note: &Notification, rules: &Rules) {
         let marked = |note: &Notification| trailer::encode(note, rules.client_ports);
         let mut slot = self.slot.lock();
-        let is_wanted = note.is_inquiry() || slot.inquiry.as_ref().is_some_and(|inquiry| inquiry.is_wanted);
+        let looks = note.state == ServerState::Looking;
+        // Suppose that the peer has noticed the loss of the leader first. The core has ignored its vote, and the peer
+        // would repeat it only after a timeout.
+        let begins_to_look = looks && slot.had_leader;
+        let is_still_wanted = slot.inquiry.as_ref().is_some_and(|inquiry| inquiry.is_wanted);
+        let is_wanted = note.is_inquiry() || begins_to_look || is_still_wanted;
+
         if !note.is_inquiry() {
             slot.waiting = Some(marked(note));
+            slot.had_leader = !looks;
         }
         // Only a server that looks for a leader needs responses.
-        let looks = note.state == ServerState::Looking;
         slot.inquiry = if looks { Some(Inquiry { message: marked(&note.inquiry()), is_wanted }) } else { None };
 
         match &slot.connection {
