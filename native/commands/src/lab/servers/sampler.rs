@@ -31,13 +31,32 @@ const ROUNDS_TO_CATCH_UP: u64 = 1;
 /// `None` if there is no way to ask.
 type Asked = Option<Result<ServerStatus, StatusError>>;
 
+/// Leaves out connections that only one sample has counted. A server counts each four-letter word that it is answering,
+/// such as those of the lab's other questions, and Explore would take them for clients.
+#[derive(Default)]
+struct LastingConnections {
+    counted_before: Option<u64>,
+}
+
+impl LastingConnections {
+    fn of(&mut self, counted: u64) -> u64 {
+        let before = self.counted_before.replace(counted);
+        before.map_or(counted, |before| before.min(counted))
+    }
+}
+
 /// Runs forever.
 pub(super) async fn run(servers: Servers, remote: Arc<Remote>) {
     let mut last = None;
+    let mut connections = LastingConnections::default();
     loop {
         let round = servers.began.elapsed().as_secs();
         let (at_ms, stream_changes) = (wall_millis(), remote.facts.lock().stream_changes);
-        let asked = ask(&servers, &remote).await;
+        let mut asked = ask(&servers, &remote).await;
+        match &mut asked {
+            Some(Ok(status)) => status.connections = connections.of(status.connections),
+            Some(Err(_)) | None => connections = LastingConnections::default(),
+        }
         let has_journal = remote.has_live_commands();
         remote.roles.lock().add(asked.as_ref(), at_ms..=wall_millis(), has_journal);
 
@@ -189,5 +208,16 @@ async fn sample(servers: &Servers, status: &ServerStatus, round: u64) -> Sample 
         znodes: status.znodes.saturating_sub(1),
         sessions: status.sessions,
         version: status.version.clone(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_connection_counts_from_its_second_sample() {
+        let mut connections = LastingConnections::default();
+        assert_eq!([3, 4, 3, 5, 5, 1].map(|counted| connections.of(counted)), [3, 3, 3, 3, 5, 1]);
     }
 }
