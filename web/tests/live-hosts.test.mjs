@@ -40,11 +40,20 @@ test('a refused host is found from Health, among many others, and during an outa
   for (let n = 1; n <= 30; n++) ids.push(await openSession(context, real.client(22), `127.0.1.${n}`));
   for (let n = 0; n < LIMIT + 3; n++) await openSession(context, real.client(11), LEAKER);
 
-  const lab = await fresh(on, { address: (await zebuLab(context, '-s', real.admin(11))).address });
+  const { address } = await zebuLab(context, '-s', real.admin(11));
+  const lab = await fresh(on, { address });
   await click(lab, '.hosts-alert button', `${LEAKER} is being refused`);
   const leaker = `.host-rows > li:first-child[data-host="${LEAKER}"]`;
   await shows(lab, `${leaker}[data-tone="bad"]`, /20 of 20 at server 11.*600 s.*3 times.*maxClientCnxns/);
   await shows(lab, '.host-total', 'All 32 hosts');
+  await click(lab, `${leaker} summary`);
+  await shows(lab, `${leaker} details > p`, 'Check whether that client leaks connections');
+
+  const chinese = await fresh(on, { address, before: () => localStorage.setItem('zebu-language', 'zh-CN') });
+  await click(chinese, '.hosts-alert button');
+  await click(chinese, `${leaker} summary`);
+  await shows(chinese, `${leaker} details > p`, '检查这个客户端是否泄漏连接');
+  await chinese.page.goto('about:blank');
 
   assert.equal(await lab.page.locator('.host-rows > li').count(), 8);
   await click(lab, '.hosts-more');

@@ -49,7 +49,7 @@ pub fn refusal(t: &Texts, refusal: &LastRefusal) -> String {
     t.fill(key, &[("n", &refusal.count), ("time", &time), ("id", &refusal.server), ("why", &why)])
 }
 
-/// Similar reasons share their words. The server's remedy tells them apart.
+/// Similar reasons share their words. The remedy tells them apart.
 fn reason_key(reason: Reason) -> Key {
     match reason {
         Reason::TooManyFromAddress => Key::RefusalHostLimit,
@@ -76,6 +76,45 @@ fn reason_key(reason: Reason) -> Key {
         Reason::WrongEnsemble => Key::RefusalEnsemble,
         Reason::Other => Key::RefusalOther,
     }
+}
+
+/// What to do about a refusal. `None` for a reason of a later release, for which only the server has words.
+pub fn remedy(t: &Texts, reason: Reason) -> Option<String> {
+    let key = match reason {
+        Reason::NoDescriptors => Key::RemedyNoDescriptors,
+        Reason::NoMemory => Key::RemedyNoMemory,
+        Reason::TooManyConnections => Key::RemedyTooManyConnections,
+        Reason::TooManyFromAddress => Key::RemedyTooManyFromAddress,
+        Reason::Throttled => Key::RemedyThrottled,
+        Reason::TooManyHandshakes => Key::RemedyTooManyHandshakes,
+        Reason::TlsFailed => Key::RemedyTlsFailed,
+        Reason::UnexpectedTls => Key::RemedyUnexpectedTls,
+        Reason::NoSessionInTime => Key::RemedyNoSessionInTime,
+        Reason::NotServing => Key::RemedyNotServing,
+        Reason::ReadOnly => Key::RemedyReadOnly,
+        Reason::LeaderDoesNotServe => Key::RemedyLeaderDoesNotServe,
+        Reason::AheadOfServer => Key::RemedyAheadOfServer,
+        Reason::AheadOfEnsemble => Key::RemedyAheadOfEnsemble,
+        Reason::WrongPassword => Key::RemedyWrongPassword,
+        Reason::SessionEnded => Key::RemedySessionEnded,
+        Reason::SessionMoved => Key::RemedySessionMoved,
+        Reason::Silent => Key::RemedySilent,
+        Reason::SlowReader => Key::RemedySlowReader,
+        Reason::TooMuchMemory => Key::RemedyTooMuchMemory,
+        Reason::TooManyWatches => Key::RemedyTooManyWatches,
+        Reason::NoReserve => Key::RemedyNoReserve,
+        Reason::TooManyLargeRequests => Key::RemedyTooManyLargeRequests,
+        Reason::RequestTooLarge => Key::RemedyRequestTooLarge,
+        Reason::InvalidRequest => Key::RemedyInvalidRequest,
+        Reason::UnsupportedOperation => Key::RemedyUnsupportedOperation,
+        Reason::LoginRequired => Key::RemedyLoginRequired,
+        Reason::LoginFailed => Key::RemedyLoginFailed,
+        Reason::SaslFailed => Key::RemedySaslFailed,
+        Reason::TooManyIdentities => Key::RemedyTooManyIdentities,
+        Reason::WrongEnsemble => Key::RemedyWrongEnsemble,
+        Reason::Other => return None,
+    };
+    Some(t.t(key))
 }
 
 /// One sentence for each thing that some servers don't tell.

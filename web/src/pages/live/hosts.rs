@@ -13,7 +13,7 @@ use zebu_lab_model::state::State;
 use zebu_lab_model::texts::{Key, Texts};
 use zebu_live::applications::Rate;
 use zebu_live::client::Client;
-use zebu_live::host_table::{Count, FoundSession, HostRow, HostTable};
+use zebu_live::host_table::{Count, FoundSession, HostRow, HostTable, LastRefusal};
 
 /// The titles of [`HostRow::figures`].
 const COLUMNS: [Key; 7] = [
@@ -112,7 +112,7 @@ fn row(t: &Texts, table: &HostTable, row: &HostRow, busiest: &[Rate<Client>]) ->
                     }
                 </summary>
                 if let Some(refusal) = &row.refusal {
-                    <p lang="en">{ format!("{}.", refusal.remedy) }</p>
+                    { remedy(t, refusal) }
                 }
                 { remark(t.t(if row.largest_sessions.is_empty() { Key::HostsNoSessions } else { Key::HostsLargest })) }
                 { list("host-sessions", row.largest_sessions.iter().copied().map(session_button).collect()) }
@@ -122,6 +122,13 @@ fn row(t: &Texts, table: &HostTable, row: &HostRow, busiest: &[Rate<Client>]) ->
                 }
             </details>
         </li>
+    }
+}
+
+fn remedy(t: &Texts, refusal: &LastRefusal) -> Html {
+    match words::remedy(t, refusal.reason) {
+        Some(remedy) => html! { <p>{ remedy }</p> },
+        None => html! { <p lang="en">{ format!("{}.", refusal.remedy) }</p> },
     }
 }
 
