@@ -165,6 +165,14 @@ class Changes(MemberTest):
         self.assertEqual(self.ensemble.client().get("/old")[0], b"data")
         self.check_load()
 
+    def test_two_new_servers_on_one_host_get_a_join_file_each(self):
+        first = self.new_server(1)
+        self.init(first)
+        lines = {2: spare_line(), 3: spare_line()}
+        for server_id, name in [(2, "127.0.0.1.join"), (3, "127.0.0.1-3.join"), (2, "127.0.0.1.join")]:
+            self.assertIn(f"wrote {name};", self.succeeds(self.member(first, "add", lines[server_id])))
+            self.assertEqual(json.loads((self.ensemble.folder / name).read_text())["id"], server_id)
+
     def test_three_grow_to_five_with_restarts_and_a_member_that_is_down(self):
         first, second, third = self.found(3)
         self.begin_load()

@@ -3,7 +3,7 @@
 use super::changer::{Changer, error_for, require_real_hosts};
 use super::error::MemberError;
 use super::former::FormerMembers;
-use super::join_output::{JoinOutput, STDOUT};
+use super::join_output::{JoinOutput, STDOUT, default_path};
 use super::name::{Address, InvalidAddress, Name};
 use super::new_line::{self, Wish};
 use super::next_steps::{Setup, is_in_default_dir, promotion};
@@ -130,9 +130,8 @@ impl Args {
             return Ok(None);
         }
 
-        // Windows allows no colon in the name of a file.
-        let default = || PathBuf::from(format!("{}.join", plan.line.host.replace(':', "-")));
-        let output = JoinOutput::check(self.output.clone().unwrap_or_else(default))?;
+        let path = self.output.clone().unwrap_or_else(|| default_path(&plan.line.host, plan.id));
+        let output = JoinOutput::check(path)?;
         Ok(Some(Handover { file: JoinFile::for_member(cfg, members, plan.id)?, output }))
     }
 

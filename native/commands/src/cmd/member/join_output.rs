@@ -5,6 +5,7 @@ use crate::setup::files::write_secret;
 use crate::setup::join_file::JoinFile;
 use std::io::{self, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
+use zebu_protocol::id::ServerId;
 use zebu_server::config_file::read_text;
 use zebu_server::support::files::folder_of;
 
@@ -51,15 +52,24 @@ impl JoinOutput {
     }
 }
 
+/// `HOST.join`, or `HOST-ID.join` if that is the file of another server on the same host.
+pub fn default_path(host: &str, id: ServerId) -> PathBuf {
+    // Windows allows no colon in the name of a file.
+    let name = host.replace(':', "-");
+    let usual = PathBuf::from(format!("{name}.join"));
+    let is_taken = usual.is_file() && join_file_at(&usual).is_some_and(|file| file.id != Some(id));
+    if is_taken { PathBuf::from(format!("{name}-{id}.join")) } else { usual }
+}
+
 /// Whether nothing is lost if this file is replaced.
 fn is_replaceable(path: &Path) -> bool {
     match path.metadata() {
         // Writing reports why it can't be looked at.
         Err(_) => true,
-        Ok(found) => found.is_file() && (found.len() == 0 || is_join_file(path)),
+        Ok(found) => found.is_file() && (found.len() == 0 || join_file_at(path).is_some()),
     }
 }
 
-fn is_join_file(path: &Path) -> bool {
-    read_text(path).is_ok_and(|text| JoinFile::parse(&text).is_ok())
+fn join_file_at(path: &Path) -> Option<JoinFile> {
+    JoinFile::parse(&read_text(path).ok()?).ok()
 }
