@@ -173,6 +173,22 @@ class Changes(MemberTest):
             self.assertIn(f"wrote {name};", self.succeeds(self.member(first, "add", lines[server_id])))
             self.assertEqual(json.loads((self.ensemble.folder / name).read_text())["id"], server_id)
 
+    def test_the_own_host_can_be_corrected_before_the_restart(self):
+        first = self.new_server(1)
+        self.init(first)
+        self.ensemble.start()
+        self.succeeds(self.member(first, "add", spare_line(), "--own-host", spare_line()))
+
+        third = self.new_server(3)
+        self.succeeds(self.member(first, "add", line(third)))
+        result = self.member(first, "add", line(third), "--own-host", line(first), "--output", "-")
+        self.init(third, "--join", "-", input=self.succeeds(result))
+        self.assertIn("The join file of server 2 has this server's old address", result.stderr)
+
+        first.stop()
+        self.ensemble.start()
+        self.assertEqual(third.mode(), "observer")
+
     def test_three_grow_to_five_with_restarts_and_a_member_that_is_down(self):
         first, second, third = self.found(3)
         self.begin_load()

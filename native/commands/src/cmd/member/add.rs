@@ -155,6 +155,17 @@ impl Args {
         }
     }
 
+    /// The given host, or that of the given id if the growing server lists it already.
+    fn newcomer_host(&self, cfg: &ZooCfg) -> Result<String, MemberError> {
+        if let Name::Id(id) = &self.host.name
+            && !cfg.standalone
+            && let Some(line) = lines_of(&cfg.ensemble).remove(id)
+        {
+            return Ok(line.host);
+        }
+        Ok(self.address()?.host.clone())
+    }
+
     /// The plan for a server that is among `members`; `None` if it isn't.
     async fn plan_for_member(&self, members: &Ensemble, cfg: &ZooCfg) -> Result<Option<Plan>, MemberError> {
         let id = match (&self.host.name, self.id) {
@@ -291,6 +302,7 @@ pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, Member
         report.say(format!("wrote {}; it has the ensemble's secrets, so delete it after use", path.display()));
     }
     if is_growing {
+        advise_new_join_files(&mut report, &outcome, &cfg);
         advise_restart(&mut report, &cfg, &changer.route.who);
     }
     if !args.needs_no_setup(&outcome.plan, &cfg, outcome.is_running) {
@@ -404,11 +416,12 @@ async fn check_move(plan: &Plan, members: &Ensemble, survey: &Survey) -> Result<
 }
 
 async fn edit_files(args: &Args, cfg: &ZooCfg, changer: &Changer<'_>, survey: &Survey) -> Result<Outcome, MemberError> {
-    let (before, cfg) = if cfg.standalone {
-        let newcomer = &args.address()?.host;
-        let first = standalone::first_member(cfg, changer.flags.own_host.as_ref(), newcomer).await?;
-        let cfg = standalone::reachable(cfg, &first, newcomer).await;
-        (first, cfg)
+    let own_host = changer.flags.own_host.as_ref();
+    let (before, cfg) = if cfg.standalone || own_host.is_some() {
+        let newcomer = &args.newcomer_host(cfg)?;
+        let first = standalone::first_member(cfg, own_host, newcomer).await?;
+        let reachable = standalone::reachable(cfg, &first, newcomer).await;
+        (standalone::with_earlier_additions(cfg, first), reachable)
     } else {
         (cfg.ensemble.clone(), cfg.clone())
     };
@@ -422,7 +435,7 @@ async fn edit_files(args: &Args, cfg: &ZooCfg, changer: &Changer<'_>, survey: &S
     let after = situation.result_of(&plan.change()).map_err(|refusal| error_for(refusal, &before))?;
     let handover = args.handover(cfg, &after, &plan, false)?;
 
-    if !changer.flags.dry_run && plan.kind != PlanKind::Listed {
+    if !changer.flags.dry_run && (plan.kind != PlanKind::Listed || own_host.is_some()) {
         standalone::write_members(cfg, &after)?;
     }
     Ok(Outcome { plan, before, after, handover, is_running: false })
@@ -455,6 +468,21 @@ fn advise_new_host(report: &mut Report, outcome: &Outcome, cfg: &ZooCfg) {
     if cfg.quorum_security.connects_with_tls {
         let host = &line.host;
         report.note(format!("Its certificate must name {host}. Run there:  zebu cert renew --host-name {host}"));
+    }
+}
+
+/// `--own-host` may have changed the address that the servers of earlier commands were given.
+fn advise_new_join_files(report: &mut Report, outcome: &Outcome, cfg: &ZooCfg) {
+    let mut earlier = lines_of(&cfg.ensemble);
+    if earlier.remove(&cfg.id) == lines_of(&outcome.after).remove(&cfg.id) {
+        return;
+    }
+
+    earlier.remove(&outcome.plan.id);
+    for id in earlier.keys() {
+        report.note(format!(
+            "The join file of server {id} has this server's old address. Repeat its `zebu member add`, and use the new file."
+        ));
     }
 }
 

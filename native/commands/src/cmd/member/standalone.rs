@@ -54,6 +54,14 @@ pub async fn first_member(cfg: &ZooCfg, wanted: Option<&Address>, newcomer: &str
     Ok(Ensemble::new(BTreeMap::from([(id, member)])))
 }
 
+/// `first`, and the servers that were added since the last start.
+pub fn with_earlier_additions(cfg: &ZooCfg, first: Ensemble) -> Ensemble {
+    if cfg.standalone {
+        return first;
+    }
+    cfg.ensemble.clone().with_addresses(first.members().map(|(id, member)| (id, member.address.clone())))
+}
+
 /// The settings with which `newcomer` can reach the first member. Debian gives a machine's own name a loopback address.
 pub async fn reachable(cfg: &ZooCfg, first: &Ensemble, newcomer: &str) -> ZooCfg {
     let mut cfg = cfg.clone();
