@@ -44,6 +44,8 @@ pub(in crate::sim) struct Experience {
     /// Since when the client has no connection. `None` while it is connected, and after it has given up its locks.
     in_doubt_since: Option<Instant>,
     has_lost_locks: bool,
+    /// Whether it has not connected since it gave up its locks.
+    is_lost: bool,
     /// When a server has last accepted its connection or sent it something.
     heard: Option<Instant>,
     has_abandoned_session: bool,
@@ -92,7 +94,10 @@ impl Experience {
 
     pub fn on_disconnected(&mut self, now: Instant) {
         self.was_disconnected = true;
-        self.in_doubt_since.get_or_insert(now);
+        // A server without a quorum turns it away again and again, but it has no more locks to lose.
+        if !self.is_lost {
+            self.in_doubt_since.get_or_insert(now);
+        }
     }
 
     pub fn on_heard(&mut self, now: Instant) {
@@ -135,6 +140,7 @@ impl Experience {
     /// Returns whether Curator reports `LOST` now.
     pub fn on_expired(&mut self, now: Instant) -> bool {
         self.has_lost_locks = true;
+        self.is_lost = true;
         self.overlap.end(now);
         self.in_doubt_since.take().is_some()
     }
@@ -146,6 +152,7 @@ impl Experience {
 
     pub fn on_connected(&mut self) {
         self.in_doubt_since = None;
+        self.is_lost = false;
     }
 }
 
@@ -178,6 +185,26 @@ impl SiteOutcome {
         }
         if client.has_abandoned_session && client.sessions_lost == 0 {
             self.sessions_abandoned += 1;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_client_gets_lost_once_in_each_outage() {
+        let timeout = Duration::from_secs(6);
+        let mut client = Experience::default();
+        for outage in [0..30, 40..70] {
+            let times = outage.map(|second| Instant(0) + Duration::from_secs(second));
+            let lost = times.filter(|now| {
+                client.on_disconnected(*now);
+                client.on_time(*now, timeout)
+            });
+            assert_eq!(lost.count(), 1);
+            client.on_connected();
         }
     }
 }
