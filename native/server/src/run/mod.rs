@@ -203,6 +203,12 @@ impl Prepared {
         })?;
         let result = self.clients.block_on(wait_for_end(&context, stop, end));
 
+        // If this server has led, the next election waits for it until its election port is closed.
+        self.peers.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT);
+        if context.is_stopping.load(Relaxed) {
+            thread::sleep(LAST_RESPONSES_TIME);
+        }
+
         let journal =
             self.clients.block_on(async { timeout(LAST_JOURNAL_TIMEOUT, tasks::store_journal(context.clone())).await });
         if let Ok(Err(error)) = journal {
@@ -210,7 +216,6 @@ impl Prepared {
         }
 
         self.clients.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT);
-        self.peers.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT);
         // A panic of the thread has already been logged.
         let _ = owner.join();
         result
@@ -431,9 +436,7 @@ async fn wait_for_end(
         _ = stop => {
             context.is_stopping.store(true, Relaxed);
             context.owner.request(OwnerRequest::Shutdown);
-            let ended = end.await;
-            tokio::time::sleep(LAST_RESPONSES_TIME).await;
-            ended
+            end.await
         }
     };
     let panicked = || HaltReason::Invariant("internal error: thread zebu-owner panicked, see above".into());
