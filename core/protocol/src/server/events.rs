@@ -133,7 +133,7 @@ impl Service {
         self.forwarded_syncs.clear();
         self.local.clear(self.config.tick);
         if self.serving.take().is_some() {
-            store.apply(|state, _| state.watches = Default::default());
+            store.clear_watches();
             fx.push(Effect::Serving(None));
         }
     }

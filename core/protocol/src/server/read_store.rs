@@ -25,6 +25,12 @@ pub trait ReadStore {
     /// events before anything else.
     fn apply<T>(&mut self, f: impl FnOnce(&mut ReadState, &mut Vec<Fired>) -> T) -> (T, Vec<Fired>);
 
+    /// Removes all watches, since the server has closed its connections. Freeing a million takes a quarter of a second,
+    /// and the election waits meanwhile. So a driver with threads should free them on another one.
+    fn clear_watches(&mut self) {
+        self.apply(|state, _| state.watches = Default::default());
+    }
+
     /// For drivers that receive a large SNAP into a file, and pass a reference to it in place of the body: reads the
     /// tree at `zxid` from that file. `None` for a real body. The present tree may be dropped first to make room, so an
     /// error stops the server.

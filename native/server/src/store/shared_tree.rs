@@ -16,7 +16,9 @@ use crate::support::files::ReadAhead;
 use parking_lot::RwLock;
 use std::path::Path;
 use std::sync::Arc;
+use std::thread;
 use std::time::Instant;
+use tracing::debug;
 use zebu_protocol::disk::names::Compression;
 use zebu_protocol::effect::ToClient;
 use zebu_protocol::id::{ClientConnId, Zxid};
@@ -134,6 +136,18 @@ impl ReadStore for SharedTree {
         (result, Vec::new())
     }
 
+    fn clear_watches(&mut self) {
+        let watches = std::mem::take(&mut self.state.write().watches);
+        if watches.is_empty() {
+            return;
+        }
+
+        let freeing = thread::Builder::new().name("zebu-free".into()).spawn(move || drop(watches));
+        if let Err(error) = freeing {
+            debug!("the watches were freed at once, since no thread could be started: {error}");
+        }
+    }
+
     fn apply_txn(&mut self, txn: &Txn) -> (Applied, Vec<Fired>) {
         let (begun, zxid, mut run) = (Instant::now(), txn.header.zxid, RunBuilder::default());
         let audit = self.audit.as_ref().filter(|audit| audit.covers(txn));
@@ -171,4 +185,20 @@ fn count_fired(kind: EventKind, watchers: usize, group: &mut ApplyMetrics) {
         EventKind::ChildrenChanged => &mut group.node_children_watch_count,
     };
     summary.add(watchers as u64);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use zebu_protocol::processor::Watch;
+
+    #[test]
+    fn cleared_watches_are_gone_at_once() {
+        let mut tree = SharedTree::new(Arc::new(ClientConns::new(usize::MAX)), Arc::new(Metrics::new()));
+        tree.apply(|state, _| state.watches.add(ClientConnId(1), "/old", Watch::Data));
+
+        tree.clear_watches();
+        tree.apply(|state, _| state.watches.add(ClientConnId(2), "/new", Watch::Data));
+        assert_eq!(tree.read(|state| ["/old", "/new"].map(|path| state.watches.count(path))), [0, 1]);
+    }
 }
