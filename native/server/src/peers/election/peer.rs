@@ -122,7 +122,7 @@ struct Slot {
     /// Whether to connect now: the peer with the smaller id asked for it, or its connection ended and it has to be checked
     /// whether it is still running.
     should_call: bool,
-    /// Whether a stable connection has ended, and it is not known yet if the peer still runs.
+    /// Whether a connection that has worked has ended, and it is not known yet if the peer still runs.
     may_have_stopped: bool,
     /// How many connections the peer has accepted since it last connected back.
     unanswered_calls: u32,
@@ -615,8 +615,11 @@ impl Peer {
 
         slot.connection = None;
         // The peer may have stopped. Then it refuses the call, and the core learns of that before its timeout.
-        if since.elapsed() >= STABLE_CONNECTION_AGE {
+        let is_stable = since.elapsed() >= STABLE_CONNECTION_AGE;
+        if is_stable {
             slot.should_call = true;
+        }
+        if is_stable || !slot.is_unheard {
             slot.may_have_stopped = true;
         } else {
             self.repeat_check(&mut slot);
