@@ -262,6 +262,8 @@ pub struct ClientConns {
     /// Locked while `relieve` runs.
     relieving: Mutex<()>,
     next: AtomicU64,
+    /// How many of the open connections have sent a four-letter word.
+    words: AtomicUsize,
     memory: Arc<Memory>,
 }
 
@@ -298,6 +300,9 @@ impl ClientConns {
     pub fn close(&self, id: ClientConnId) {
         let mut former = self.former.lock();
         let Some(handle) = self.open.lock().remove(&id) else { return };
+        if handle.stats.has_sent_word.load(Relaxed) {
+            self.words.fetch_sub(1, Relaxed);
+        }
         if let Some(conn) = handle.session_conn() {
             former.add(SessionConn { disconnected_ms: Some(wall_millis()), ..conn }, handle.stats.requests());
         }
@@ -310,6 +315,19 @@ impl ClientConns {
     pub fn count_opened(&self, handle: &ConnHandle) {
         handle.is_first.store(true, Relaxed);
         self.former.lock().count_opened(handle.remote.ip(), wall_millis());
+    }
+
+    /// Records that an open connection has sent a four-letter word, so it is no client.
+    pub fn count_word(&self, handle: &ConnHandle) {
+        let has_sent_one = handle.stats.has_sent_word.swap(true, Relaxed);
+        if !has_sent_one {
+            self.words.fetch_add(1, Relaxed);
+        }
+    }
+
+    /// The number of open connections that have sent no four-letter word.
+    pub fn clients(&self) -> usize {
+        self.len().saturating_sub(self.words.load(Relaxed))
     }
 
     /// The connections that have ended, and the open ones in the order of their ids. None is in both.
@@ -595,5 +613,18 @@ mod tests {
         link.push(ToClient::Close(CloseReason::NotServing));
         assert!(link.is_ended());
         assert_eq!(drain(&link), 2);
+    }
+
+    #[test]
+    fn the_connection_of_a_word_is_no_client() {
+        let conns = ClientConns::new(usize::MAX);
+        let [client, word] = [1, 2].map(|port| conns.open(SocketAddr::from(([127, 0, 0, 1], port)), Transport::Plain));
+        conns.count_word(&word);
+        assert_eq!((conns.len(), conns.clients()), (2, 1));
+
+        conns.close(word.id);
+        assert_eq!(conns.clients(), 1);
+        conns.close(client.id);
+        assert_eq!(conns.clients(), 0);
     }
 }

@@ -10,7 +10,9 @@ use zebu_protocol::id::ClientConnId;
 
 /// The server's statistics.
 pub fn srvr(context: &ServerContext, serving: &Serving) -> String {
-    format!("{}{}{}", head(serving), lines(&context.statistics(serving)), faults(context))
+    // The caller counts, as in Apache's server. Other words don't: a checkup can take seconds, and is no client.
+    let statistics = Statistics { connections: context.conns.clients() + 1, ..context.statistics(serving) };
+    format!("{}{}{}", head(serving), lines(&statistics), faults(context))
 }
 
 /// The server's statistics and the connections.

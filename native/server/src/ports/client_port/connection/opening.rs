@@ -5,7 +5,6 @@ use super::stream::Stream;
 use crate::clients::refusal_log::Reason;
 use crate::monitoring::four_letter;
 use bytes::Bytes;
-use std::sync::atomic::Ordering::Relaxed;
 use tracing::debug;
 use zebu_live::{hosts, view};
 
@@ -77,7 +76,7 @@ impl Connection {
     }
 
     fn count_request(&self, request: &[u8]) {
-        self.handle.stats.has_sent_word.store(true, Relaxed);
+        self.context.conns.count_word(&self.handle);
         self.context.metrics.clients.with(|group| {
             group.packets_received += 1;
             group.bytes_received_count += request.len() as u64;
