@@ -144,7 +144,7 @@ async fn ask(servers: &Servers, remote: &Remote) -> Asked {
         Some(Ok(status)) => status,
         Some(Err(error)) => return Some(Err(error)),
         // The lab only keeps the ports of a server that has told its id.
-        None => return servers.roster().members.get(&remote.id)?.status.clone(),
+        None => return status_in_roster(servers, remote),
     };
     let own = u64::from(contact.client.is_some()) + u64::from(remote.own_session().is_some());
     status.connections = status.connections.saturating_sub(own);
@@ -156,6 +156,15 @@ async fn ask(servers: &Servers, remote: &Remote) -> Asked {
     let counters = contact.counters(TIMEOUT).await.unwrap_or_default();
     status.sessions = counters.sessions.map(|all| all.saturating_sub(servers.own_sessions().len() as u64));
     Some(Ok(status))
+}
+
+/// The answer that the roster has got at a client port, without the connection that asked.
+fn status_in_roster(servers: &Servers, remote: &Remote) -> Asked {
+    let mut asked = servers.roster().members.get(&remote.id)?.status.clone()?;
+    if let Ok(status) = &mut asked {
+        status.connections = status.connections.saturating_sub(1);
+    }
+    Some(asked)
 }
 
 async fn observe(servers: &Servers, remote: &Remote, asked: &Asked, round: u64) -> Observation {
