@@ -334,11 +334,14 @@ impl ClientConns {
     pub fn former_and_open(&self) -> (FormerConns, Vec<Arc<ConnHandle>>) {
         let guard = self.former.lock();
         let former = guard.clone();
-        let mut open: Vec<_> = self.open.lock().values().cloned().collect();
+        let open = self.open_with_ids();
         drop(guard);
 
-        open.sort_by_cached_key(|handle| handle.id);
-        (former, open)
+        (former, in_order_of_ids(open))
+    }
+
+    fn open_with_ids(&self) -> Vec<(ClientConnId, Arc<ConnHandle>)> {
+        self.open.lock().iter().map(|(id, handle)| (*id, handle.clone())).collect()
     }
 
     /// Queues a message for a connection; false if it has ended. [`ClientConns::wake_queued`] must follow.
@@ -450,9 +453,7 @@ impl ClientConns {
 
     /// The open connections in the order of their ids.
     pub fn all(&self) -> Vec<Arc<ConnHandle>> {
-        let mut all: Vec<_> = self.open.lock().values().cloned().collect();
-        all.sort_by_key(|handle| handle.id);
-        all
+        in_order_of_ids(self.open_with_ids())
     }
 
     /// The number of open connections.
@@ -475,6 +476,12 @@ impl ClientConns {
         touched.dedup();
         touched
     }
+}
+
+/// The ids stand beside the handles, since reading thousands of handles would miss the CPU's cache each time.
+fn in_order_of_ids(mut conns: Vec<(ClientConnId, Arc<ConnHandle>)>) -> Vec<Arc<ConnHandle>> {
+    conns.sort_unstable_by_key(|(id, _)| *id);
+    conns.into_iter().map(|(_, handle)| handle).collect()
 }
 
 #[cfg(test)]
