@@ -100,9 +100,11 @@ async fn check_certificate(cfg: &ZooCfg, host: &str) -> Result<(), MemberError> 
         return Ok(());
     }
     // The others may also accept an address by its name.
-    if tls.hosts.reverse_dns && host.parse::<IpAddr>().is_ok() {
+    if tls.hosts.reverse_dns
+        && let Ok(address) = host.parse::<IpAddr>()
+    {
         for name in &names {
-            if hosts::are_same(name, host).await {
+            if hosts::resolve(name).await.is_ok_and(|addresses| addresses.contains(&address)) {
                 return Ok(());
             }
         }
