@@ -183,6 +183,7 @@ class Changes(MemberTest):
         self.succeeds(self.member(first, "add", line(third)))
         result = self.member(first, "add", line(third), "--own-host", line(first), "--output", "-")
         self.init(third, "--join", "-", input=self.succeeds(result))
+        self.assertIn(f"the new address of server 1 is {line(first)}", result.stderr)
         self.assertIn("The join file of server 2 has this server's old address", result.stderr)
 
         first.stop()

@@ -277,6 +277,9 @@ pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, Member
     report.set("id", outcome.plan.id.0.into());
     report.set("needsRestart", is_growing.into());
     report.say(headline(&outcome, changer.flags.dry_run));
+    if is_growing && !cfg.standalone {
+        tell_new_own_address(&mut report, &outcome, &cfg);
+    }
     advise_new_host(&mut report, &outcome, &cfg);
     if let Some(port) = args.client_port() {
         pass_on_unlisted_port(&mut report, &mut outcome, port);
@@ -302,7 +305,6 @@ pub async fn run(args: &Args, mut changer: Changer<'_>) -> Result<Report, Member
         report.say(format!("wrote {}; it has the ensemble's secrets, so delete it after use", path.display()));
     }
     if is_growing {
-        advise_new_join_files(&mut report, &outcome, &cfg);
         advise_restart(&mut report, &cfg, &changer.route.who);
     }
     if !args.needs_no_setup(&outcome.plan, &cfg, outcome.is_running) {
@@ -421,7 +423,7 @@ async fn edit_files(args: &Args, cfg: &ZooCfg, changer: &Changer<'_>, survey: &S
         let newcomer = &args.newcomer_host(cfg)?;
         let first = standalone::first_member(cfg, own_host, newcomer).await?;
         let reachable = standalone::reachable(cfg, &first, newcomer).await;
-        (standalone::with_earlier_additions(cfg, first), reachable)
+        (standalone::with_earlier_additions(&reachable, first).await?, reachable)
     } else {
         (cfg.ensemble.clone(), cfg.clone())
     };
@@ -472,12 +474,14 @@ fn advise_new_host(report: &mut Report, outcome: &Outcome, cfg: &ZooCfg) {
 }
 
 /// `--own-host` may have changed the address that the servers of earlier commands were given.
-fn advise_new_join_files(report: &mut Report, outcome: &Outcome, cfg: &ZooCfg) {
+fn tell_new_own_address(report: &mut Report, outcome: &Outcome, cfg: &ZooCfg) {
     let mut earlier = lines_of(&cfg.ensemble);
-    if earlier.remove(&cfg.id) == lines_of(&outcome.after).remove(&cfg.id) {
+    let Some(own) = lines_of(&outcome.after).remove(&cfg.id) else { return };
+    if earlier.remove(&cfg.id).as_ref() == Some(&own) {
         return;
     }
 
+    report.say(format!("the new address of server {} is {own}", cfg.id));
     earlier.remove(&outcome.plan.id);
     for id in earlier.keys() {
         report.note(format!(

@@ -54,12 +54,19 @@ pub async fn first_member(cfg: &ZooCfg, wanted: Option<&Address>, newcomer: &str
     Ok(Ensemble::new(BTreeMap::from([(id, member)])))
 }
 
-/// `first`, and the servers that were added since the last start.
-pub fn with_earlier_additions(cfg: &ZooCfg, first: Ensemble) -> Ensemble {
+/// `first`, and the servers that were added since the last start. They must be able to reach it.
+pub async fn with_earlier_additions(cfg: &ZooCfg, first: Ensemble) -> Result<Ensemble, MemberError> {
     if cfg.standalone {
-        return first;
+        return Ok(first);
     }
-    cfg.ensemble.clone().with_addresses(first.members().map(|(id, member)| (id, member.address.clone())))
+
+    let own = lines_of(&first);
+    for (id, line) in lines_of(&cfg.ensemble) {
+        if id != cfg.id {
+            hosts::check_new(&line.host, &own, cfg).await?;
+        }
+    }
+    Ok(cfg.ensemble.clone().with_addresses(first.members().map(|(id, member)| (id, member.address.clone()))))
 }
 
 /// The settings with which `newcomer` can reach the first member. Debian gives a machine's own name a loopback address.
