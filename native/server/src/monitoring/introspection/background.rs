@@ -53,7 +53,7 @@ impl Queue {
         let job: Box<dyn FnOnce() -> T + Send> = Box::new(move || {
             // The job holds the lock, because the job keeps running if the client leaves and this future is dropped.
             let _turn = turn;
-            pace::in_turns(|| job(&context))
+            pace::run(|| job(&context))
         });
 
         match tokio::task::spawn_blocking(job).await {

@@ -15,7 +15,7 @@ thread_local! {
 }
 
 /// Runs `job`, in which [`give_way`] has its effect.
-pub(super) fn in_turns<T>(job: impl FnOnce() -> T) -> T {
+pub(super) fn run<T>(job: impl FnOnce() -> T) -> T {
     TURN_ENDS.set(Some(Instant::now() + SHORTEST_TURN));
     let result = job();
     TURN_ENDS.set(None);
@@ -54,7 +54,7 @@ mod tests {
 
     #[test]
     fn only_a_job_takes_turns() {
-        in_turns(|| {
+        run(|| {
             let first = TURN_ENDS.get().expect("a turn");
             std::thread::sleep(2 * SHORTEST_TURN);
             give_way();
