@@ -547,6 +547,23 @@ mod tests {
         }
     }
 
+    /// The vote goes into the connection just before it ends, so nothing waits that would cause a call.
+    #[tokio::test]
+    async fn a_killed_leader_is_reported_although_its_connection_was_new() {
+        let ports = free_ports().await;
+        let (one, mut heard) = start(&config(1, ports).await).await;
+        *one.says.lock() = note(1);
+        let (mut stream, mut buf) = (as_three(ports[0]).await, BytesMut::new());
+        assert_eq!(read_note(&mut stream, &mut buf).await, 1);
+        stream.write_all(&note(1).frame()).await.expect("sent");
+        hear(&mut heard, (3, 1)).await;
+
+        one.notify(ServerId(3), note(2));
+        assert_eq!(read_note(&mut stream, &mut buf).await, 2);
+        drop(stream);
+        assert_eq!(refused(&mut heard).await, ServerId(3));
+    }
+
     #[tokio::test]
     async fn a_peer_that_accepts_connections_has_a_reason_for_its_silence() {
         let ports = free_ports().await;
@@ -625,6 +642,7 @@ mod tests {
         *one.says.lock() = note(6);
         let (mut again, mut buf_again) = (as_three(ports[0]).await, BytesMut::new());
         assert_eq!(read_note(&mut again, &mut buf_again).await, 6);
+        assert_eq!(read_note(&mut again, &mut buf_again).await, note(6).inquiry().round, "the round is new");
         let ended = timeout(TEST_TIMEOUT, stream.read_buf(&mut buf)).await.expect("in time");
         assert!(matches!(ended, Ok(0) | Err(_)), "{ended:?}");
         // A length that no message has ends it.

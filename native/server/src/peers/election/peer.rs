@@ -116,13 +116,13 @@ struct Slot {
     waiting: Option<Bytes>,
     /// An inquiry to send in addition.
     inquiry: Option<Inquiry>,
-    /// Whether this server's last notification to the peer said that it has a leader.
-    had_leader: bool,
+    /// The round of this server's last notification to the peer.
+    round: Option<i64>,
     connection: Option<OpenConnection>,
     /// Whether to connect now: the peer with the smaller id asked for it, or its connection ended and it has to be checked
     /// whether it is still running.
     should_call: bool,
-    /// Whether a connection that has worked has ended, and it is not known yet if the peer still runs.
+    /// Whether a round has begun or a working connection has ended, and it is not known yet if the peer still runs.
     may_have_stopped: bool,
     /// How many connections the peer has accepted since it last connected back.
     unanswered_calls: u32,
@@ -250,14 +250,17 @@ impl Peer {
         let mut slot = self.slot.lock();
         let looks = note.state == ServerState::Looking;
         // Suppose that the peer has noticed the loss of the leader first. The core has ignored its vote, and the peer
-        // would repeat it only after a timeout.
-        let begins_to_look = looks && slot.had_leader;
+        // would repeat it only after a timeout. Only the round shows the loss: a server that joins a leader tells nobody.
+        let begins_round = looks && !note.is_inquiry() && slot.round.is_some_and(|round| round != note.round);
         let is_still_wanted = slot.inquiry.as_ref().is_some_and(|inquiry| inquiry.is_wanted);
-        let is_wanted = note.is_inquiry() || begins_to_look || is_still_wanted;
+        let is_wanted = note.is_inquiry() || begins_round || is_still_wanted;
 
+        if begins_round {
+            slot.may_have_stopped = true;
+        }
         if !note.is_inquiry() {
             slot.waiting = Some(marked(note));
-            slot.had_leader = !looks;
+            slot.round = Some(note.round);
         }
         // Only a server that looks for a leader needs responses.
         slot.inquiry = if looks { Some(Inquiry { message: marked(&note.inquiry()), is_wanted }) } else { None };
@@ -616,7 +619,9 @@ impl Peer {
         slot.connection = None;
         // The peer may have stopped. Then it refuses the call, and the core learns of that before its timeout.
         let is_stable = since.elapsed() >= STABLE_CONNECTION_AGE;
-        if is_stable {
+        // A young connection only counts when a round has just begun. Otherwise two servers with one id would displace
+        // each other without a pause.
+        if is_stable || (slot.may_have_stopped && !slot.is_unheard) {
             slot.should_call = true;
         }
         if is_stable || !slot.is_unheard {
