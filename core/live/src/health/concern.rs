@@ -15,6 +15,8 @@ pub enum Concern {
     Missing,
     /// It runs, but has lost its links to all other voters.
     CutOff,
+    /// It follows on its open connection, but new ones between it and all other voters fail.
+    NoNewConnections,
     NoLeader,
     /// It doesn't get the leader's transactions in time, or leads an old epoch.
     Behind,
@@ -71,6 +73,7 @@ impl Concern {
             Concern::Down
             | Concern::Missing
             | Concern::CutOff
+            | Concern::NoNewConnections
             | Concern::NoLeader
             | Concern::Behind
             | Concern::LeaderSilent
@@ -132,6 +135,7 @@ impl fmt::Display for ServerConcern {
             Concern::Down => write!(f, "server {id} is down"),
             Concern::Missing => write!(f, "server {id} doesn't answer, and takes no part"),
             Concern::CutOff => write!(f, "server {id} is cut off from the others"),
+            Concern::NoNewConnections => write!(f, "server {id} follows, but new connections to the others fail"),
             Concern::NoLeader => write!(f, "server {id} has no leader"),
             Concern::Behind => write!(f, "server {id} doesn't keep up with the leader"),
             Concern::LeaderSilent => write!(f, "server {id} hears nothing from its leader"),

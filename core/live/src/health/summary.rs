@@ -85,7 +85,9 @@ impl Evidence {
             return Some(fault.clone());
         }
         if self.is_cut_off(id) {
-            return Some(Concern::CutOff);
+            // A new firewall rule often leaves the open connections alone.
+            let still_follows = self.state(id) == State::Follower && !concerns.iter().any(Concern::is_fault);
+            return Some(if still_follows { Concern::NoNewConnections } else { Concern::CutOff });
         }
 
         // Without a working leader, every server has these.
@@ -132,7 +134,7 @@ impl Evidence {
     /// What is wrong with a server, and then what could not be checked.
     fn shown_concerns(&self, id: ServerId, examined: &Examined, fault: Option<&Concern>) -> Vec<Concern> {
         let mut concerns = self.all_concerns(id);
-        if fault == Some(&Concern::CutOff) {
+        if matches!(fault, Some(Concern::CutOff | Concern::NoNewConnections)) {
             concerns.retain(|concern| !matches!(concern, Concern::CannotReach(_)));
         }
         if let Some(fault) = fault

@@ -275,7 +275,12 @@ fn only_the_server_with_the_fault_is_blamed() {
         (deserted(isolated(three(), 3)), WriteState::Fail, "server 3 is cut off from the others"),
         (cut(without_leader(three(), 2), 3, 2), WriteState::Ready, "server 2 can't reach server 3"),
         (isolated(without_leader(three(), 2), 2), WriteState::Ready, "server 2 is cut off from the others"),
-        (isolated(three(), 1), WriteState::Ready, "server 1 is cut off from the others"),
+        (
+            isolated(with(three(), 1, Concern::LeaderSilent), 1),
+            WriteState::Ready,
+            "server 1 is cut off from the others",
+        ),
+        (isolated(three(), 1), WriteState::Ready, "server 1 follows, but new connections to the others fail"),
         (
             with(waiting, 3, Concern::DiskFails),
             WriteState::Wait(3000),

@@ -347,6 +347,7 @@ fn finding(t: &Texts, ServerConcern { server, concern }: &ServerConcern, alike: 
         Concern::Down => (Key::ConcernDown, String::new()),
         Concern::Missing => (Key::ConcernMissing, String::new()),
         Concern::CutOff => (Key::ConcernCutOff, String::new()),
+        Concern::NoNewConnections => (Key::ConcernNoNewConnections, String::new()),
         Concern::WrongData => (Key::ConcernWrongData, String::new()),
         Concern::DoubtfulData => (Key::ConcernDoubtfulData, String::new()),
         Concern::NoLeader => (Key::ConcernNoLeader, String::new()),
