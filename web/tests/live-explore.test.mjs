@@ -62,3 +62,20 @@ test('Explore has the real clients and their timeout, also during an outage', as
   assert.deepEqual([inOutage.sites[0].clients, inOutage.load.session_ms], [4, 6000]);
   assert.deepEqual(inOutage.assumed.slice(0, 3), ['all-serve', 'clients', 'writes']);
 });
+
+test('with one client port, Explore has the real timeouts and no client of the lab', async (context) => {
+  const real = await ensemble(context, { 11: 'zebu', 22: 'zebu', 33: 'zebu' }, () => ['tickTime=1500', 'syncLimit=7']);
+  for (const id of [11, 22, 22]) await openSession(context, real.client(id), 6000);
+  const { address } = await zebuLab(context, '-s', real.client(11));
+
+  // The timeouts may come a sample later than the servers.
+  const timeouts = await eventually('real timeouts', async () => {
+    const lab = await fresh(on, { address });
+    await lab.page.locator('.health-headline[data-tone="good"]').waitFor();
+    const deployment = await explore(lab);
+    await lab.page.goto('about:blank');
+    assert.deepEqual(deployment.servers.map((server) => server.client_share), [1, 2, 0]);
+    return !deployment.assumed.includes('tick-time') && deployment.timeouts;
+  });
+  assert.deepEqual([timeouts.tick_ms, timeouts.sync_limit], [1500, 7]);
+});

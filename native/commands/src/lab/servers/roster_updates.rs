@@ -8,6 +8,7 @@ use super::given::{GivenAddress, PortKind};
 use super::remote::{Port, Remote};
 use crate::client::Options;
 use crate::client::contact::Contact;
+use crate::client::identity::Identity;
 use crate::client::roster::{Roster, SessionIdentities, Start};
 use crate::output::say_error;
 use std::sync::Arc;
@@ -39,6 +40,7 @@ pub(super) async fn run(servers: Servers) {
     loop {
         sleep(PAUSE).await;
         let roster = servers.update_roster().await;
+        servers.update_timeouts(&roster).await;
 
         let is_complete = !roster.members.is_empty() && servers.remotes().iter().all(|remote| remote.is_readable());
         // Both ends of the wait lead to the next update.
@@ -65,6 +67,23 @@ impl Servers {
         *begun = Some(now);
         self.take_roster(&roster);
         roster
+    }
+
+    /// The roster asks no server for `conf` that has a view. A stream tells the timeouts by itself.
+    async fn update_timeouts(&self, roster: &Roster) {
+        if roster.timeouts.is_some() || self.has_stream() {
+            return;
+        }
+
+        let mut serving = roster.members.values().filter(|member| matches!(member.status, Some(Ok(_))));
+        let Some(address) = serving.find_map(|member| member.address.as_ref()) else { return };
+        if let Some(identity) = Identity::by_conf(address, self.access.tls.clone(), ANSWER_TIMEOUT).await {
+            self.state.lock().timeouts = identity.timeouts;
+        }
+    }
+
+    fn has_stream(&self) -> bool {
+        self.remotes().iter().any(|remote| remote.facts.lock().is_streaming)
     }
 
     fn start(&self) -> Start {
@@ -146,9 +165,8 @@ impl Servers {
         }
 
         // A stream tells each change by itself, and never hides the hosts.
-        let has_stream = self.remotes().iter().any(|remote| remote.facts.lock().is_streaming);
         if let Some(members) = &roster.ensemble
-            && (!has_stream || self.members().is_none())
+            && (!self.has_stream() || self.members().is_none())
         {
             self.learn(members.clone());
         }
