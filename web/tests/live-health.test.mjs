@@ -43,3 +43,10 @@ test('a late lab names the servers that have crashed, at either port, also if no
   assert.deepEqual(await tones(lab), { 11: 'good', 22: 'good', 33: 'good' });
   await lab.page.goto('about:blank');
 });
+
+test('sampled followers have no lag after an election without writes', async (context) => {
+  const real = await ensemble(context, { 11: 'zebu', 22: 'zebu', 33: 'zebu' });
+  const lab = await fresh(on, { address: (await zebuLab(context, '-s', real.clients)).address });
+  for (const id of IDS) await shows(lab, `.health-cards > li[data-key="${id}"]`, /1:0\s*Lag\s*0/);
+  await lab.page.goto('about:blank');
+});

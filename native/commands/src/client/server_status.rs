@@ -9,7 +9,7 @@ use zebu_client::client::{ConnectError, HostPort};
 use zebu_live::checkup::Resource;
 use zebu_live::health::Concern;
 use zebu_live::standing::Standing;
-use zebu_protocol::id::Zxid;
+use zebu_protocol::id::{Epoch, Zxid};
 use zebu_server::tls::ClientTls;
 
 /// The role in which a server serves clients.
@@ -78,6 +78,12 @@ impl ServerStatus {
     /// Whether the program is any version of Zebu.
     pub fn is_zebu(&self) -> bool {
         self.version.contains("zebu")
+    }
+
+    /// Its last transaction, or the start of the `epoch` in which it serves. `srvr` only shows that start for the leader,
+    /// although a follower that serves in the epoch has the same history.
+    pub fn zxid_in(&self, epoch: Option<Epoch>) -> Zxid {
+        epoch.map_or(self.zxid, |epoch| self.zxid.max(epoch.start()))
     }
 
     /// How many transactions it has yet to apply. Unknown between two epochs.

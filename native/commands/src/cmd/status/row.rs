@@ -93,11 +93,9 @@ impl<'a> Row<'a> {
         Some(self.serving()?.role)
     }
 
-    /// Its last transaction, or the start of its epoch. `srvr` only shows that start for the leader, although a follower
-    /// that serves in the epoch has the same history.
+    /// Its last transaction, or the start of its epoch.
     pub fn zxid(&self) -> Option<Zxid> {
-        let applied = self.serving()?.zxid;
-        Some(self.epoch.map_or(applied, |epoch| applied.max(epoch.start())))
+        Some(self.serving()?.zxid_in(self.epoch))
     }
 
     /// How many transactions it has yet to apply. Unknown without a leader, and for a server of another epoch.

@@ -169,7 +169,11 @@ fn status_in_roster(servers: &Servers, remote: &Remote) -> Asked {
 
 async fn observe(servers: &Servers, remote: &Remote, asked: &Asked, round: u64) -> Observation {
     match asked {
-        Some(Ok(status)) => Observation::Sample(Box::new(sample(servers, status, round).await)),
+        Some(Ok(status)) => {
+            let epoch = servers.roster().members.get(&remote.id).and_then(|member| member.epoch);
+            let status = ServerStatus { zxid: status.zxid_in(epoch), ..status.clone() };
+            Observation::Sample(Box::new(sample(servers, &status, round).await))
+        }
         Some(Err(StatusError::NotServing | StatusError::SteppedAside(_))) => Observation::NoQuorum,
         Some(Err(StatusError::NotAllowed)) => Observation::Unread(Unread::Disabled),
         Some(Err(_)) | None => absence(asked, servers.roster().members.get(&remote.id)),
