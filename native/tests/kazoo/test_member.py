@@ -10,6 +10,7 @@ import stat
 import subprocess
 import unittest
 
+from containers import own_network
 from ensemble import PATIENCE, Ensemble, EnsembleTest, Server, free_ports, wait_for
 from load import Load
 from test_reconfig import SETTINGS
@@ -189,6 +190,19 @@ class Changes(MemberTest):
         first.stop()
         self.ensemble.start()
         self.assertEqual(third.mode(), "observer")
+
+    def test_an_own_host_that_the_new_servers_would_not_accept_is_refused(self):
+        self.enterContext(own_network())
+        plain, secure = self.new_server(1), self.new_server(2)
+        self.init(plain)
+        self.init(secure, "--secure")
+        add = ["add", "192.0.2.50", "--own-host"]
+
+        self.fails(self.member(secure, *add, "192.0.2.254"), "but not 192.0.2.254")
+        self.succeeds(self.member(plain, *add, "192.0.2.254"))
+        before = plain.config.read_text()
+        self.fails(self.member(plain, *add, "localhost"), "localhost is a loopback address")
+        self.assertEqual(plain.config.read_text(), before)
 
     def test_three_grow_to_five_with_restarts_and_a_member_that_is_down(self):
         first, second, third = self.found(3)
