@@ -11,6 +11,7 @@
 mod history;
 mod log_stream;
 mod receive;
+mod redials;
 mod retention;
 mod send_queue;
 #[cfg(test)]
@@ -36,13 +37,14 @@ use crate::support::task;
 use bytes::BytesMut;
 use history::HistoryFiles;
 use parking_lot::Mutex;
+use redials::Redials;
 use send_queue::{Backlog, Outgoing, QueueLimit, SendQueue, max_queue_bytes, send};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::{Acquire, Relaxed, Release};
 use std::sync::atomic::{AtomicBool, AtomicU64};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::{channel, unbounded_channel};
@@ -98,6 +100,9 @@ struct Connections<Q> {
     /// Limits how often connections with invalid packets are logged. A port scanner or a misdirected health check opens
     /// many.
     broken: Refusals,
+    redials: Mutex<Redials>,
+    /// Limits the warnings about a loop of connections.
+    looping: Refusals,
 }
 
 impl<Q: Send + 'static> Quorum<Q> {
@@ -125,6 +130,8 @@ impl<Q: Send + 'static> Quorum<Q> {
         let shared = Arc::new(Connections {
             me: cfg.id,
             broken: Refusals::new(),
+            redials: Mutex::default(),
+            looping: Refusals::new(),
             mailbox,
             disk,
             owner,
@@ -178,6 +185,7 @@ impl<Q: Send + 'static> Quorum<Q> {
         let preference = self.preference;
         let limit = self.connect_timeout;
         self.runtime.spawn(task::boxed(async move {
+            shared.pause_if_looping(to, limit).await;
             let stream = match preference.connect(&host, port, limit).await {
                 Ok(stream) => stream,
                 Err(e) => {
@@ -196,6 +204,11 @@ impl<Q: Send + 'static> Quorum<Q> {
     /// Queues a packet, which is sent at the latest with the next [`Quorum::flush`]. It is lost if the connection has ended.
     /// `uncommitted` computes the size of all uncommitted transactions.
     pub fn send(&self, conn: ConnId, msg: PeerMsg, uncommitted: impl FnOnce() -> usize) {
+        // A learner sends this once, in answer to the leader's first packet.
+        if matches!(msg, PeerMsg::AckEpoch { .. }) {
+            self.shared.redials.lock().admitted(Instant::now());
+        }
+
         let mut open = self.shared.open.lock();
         let Some(queue) = open.get_mut(&conn) else { return };
         let waiting = queue.backlog.bytes.load(Acquire);
@@ -333,6 +346,22 @@ impl<Q: Send + 'static> Connections<Q> {
         let opened = move |conn| Input::Connected { to, conn };
         self.start_serving(channel, Sender::Leader, opened, None)?;
         Ok(())
+    }
+
+    /// `limit` is the time that a connection may take.
+    async fn pause_if_looping(&self, leader: ServerId, limit: Duration) {
+        let must_pause = self.redials.lock().must_pause(leader, Instant::now());
+        if !must_pause {
+            return;
+        }
+
+        self.looping.log(format_args!(
+            "server {leader} drops this server again and again; connecting more slowly. Check whether another server also \
+             has {} in its myid",
+            self.me
+        ));
+        // With short timeouts, the core must not give up meanwhile.
+        sleep(redials::PAUSE.min(limit / 4)).await;
     }
 
     /// Performs the handshake on an accepted connection. `None` if the connection was only a check of the link, or has
