@@ -15,7 +15,7 @@ pub enum Concern {
     Missing,
     /// It runs, but has lost its links to all other voters.
     CutOff,
-    /// It follows on its open connection, but new ones between it and all other voters fail.
+    /// New connections between it and all other voters fail, but nothing shows that its open ones do.
     NoNewConnections,
     NoLeader,
     /// It doesn't get the leader's transactions in time, or leads an old epoch.
@@ -135,7 +135,7 @@ impl fmt::Display for ServerConcern {
             Concern::Down => write!(f, "server {id} is down"),
             Concern::Missing => write!(f, "server {id} doesn't answer, and takes no part"),
             Concern::CutOff => write!(f, "server {id} is cut off from the others"),
-            Concern::NoNewConnections => write!(f, "server {id} follows, but new connections to the others fail"),
+            Concern::NoNewConnections => write!(f, "new connections between server {id} and the others fail"),
             Concern::NoLeader => write!(f, "server {id} has no leader"),
             Concern::Behind => write!(f, "server {id} doesn't keep up with the leader"),
             Concern::LeaderSilent => write!(f, "server {id} hears nothing from its leader"),

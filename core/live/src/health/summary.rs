@@ -11,7 +11,7 @@ impl Evidence {
     /// The state of the ensemble and of each server.
     pub fn health(&self) -> Health {
         let present = self.by_presence();
-        let writes = present.writes();
+        let writes = present.on_open_connections().writes();
 
         let mut servers = Vec::new();
         let mut causes = Vec::new();
@@ -58,6 +58,17 @@ impl Evidence {
         evidence
     }
 
+    /// The same evidence, in which only the next election needs new connections. A firewall rule often leaves the open
+    /// ones alone. If one of those fails, its follower has a concern.
+    fn on_open_connections(&self) -> Evidence {
+        let mut evidence = self.clone();
+        let serving: Vec<ServerId> = self.serving_voters().collect();
+        for (id, server) in evidence.servers.iter_mut().filter(|(id, _)| serving.contains(id)) {
+            server.reaches.extend(serving.iter().filter(|other| *other != id).map(|other| (*other, true)));
+        }
+        evidence
+    }
+
     fn serving_voters(&self) -> impl Iterator<Item = ServerId> {
         self.voters().into_iter().filter(|id| self.servers.get(id).is_some_and(Examined::serves))
     }
@@ -84,14 +95,14 @@ impl Evidence {
         if let Some(fault) = concerns.iter().find(|concern| is_own(concern)) {
             return Some(fault.clone());
         }
+
+        let others_work = matches!(writes, WriteState::Succeed | WriteState::Ready | WriteState::NoRoom(_));
         if self.is_cut_off(id) {
-            // A new firewall rule often leaves the open connections alone.
-            let still_follows = self.state(id) == State::Follower && !concerns.iter().any(Concern::is_fault);
-            return Some(if still_follows { Concern::NoNewConnections } else { Concern::CutOff });
+            let takes_part = others_work && !concerns.iter().any(Concern::is_fault);
+            return Some(if takes_part { Concern::NoNewConnections } else { Concern::CutOff });
         }
 
         // Without a working leader, every server has these.
-        let others_work = matches!(writes, WriteState::Succeed | WriteState::Ready | WriteState::NoRoom(_));
         if !others_work || self.leader() == Some(id) {
             return None;
         }

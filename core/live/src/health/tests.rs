@@ -280,7 +280,8 @@ fn only_the_server_with_the_fault_is_blamed() {
             WriteState::Ready,
             "server 1 is cut off from the others",
         ),
-        (isolated(three(), 1), WriteState::Ready, "server 1 follows, but new connections to the others fail"),
+        (isolated(three(), 1), WriteState::Ready, "new connections between server 1 and the others fail"),
+        (isolated(three(), 3), WriteState::Ready, "new connections between server 3 and the others fail"),
         (
             with(waiting, 3, Concern::DiskFails),
             WriteState::Wait(3000),

@@ -10,6 +10,7 @@ use crate::peers::link_check::Link;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
+use tokio::time::timeout;
 use zebu_live::checkup::{Checkup, Voters};
 use zebu_live::standing::{Lack, Standing};
 use zebu_protocol::id::ServerId;
@@ -22,6 +23,9 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// A leader pings twice per tick, so it counts as silent after one tick without a message. A busy machine can miss a
 /// short tick, so the limit is never less than this. With a tick of 200 ms the limit is 1 s, and with 2 s it is 2 s.
 const LEAST_SILENCE: Duration = Duration::from_secs(1);
+
+/// How long a checkup waits for the owner thread once the links are tried. Its caller has little time left then.
+const OWNER_PATIENCE: Duration = Duration::from_millis(100);
 
 impl ServerContext {
     /// Runs a checkup, or shares the result of one that is running. Takes at most a little more than two seconds.
@@ -60,6 +64,10 @@ impl ServerContext {
         let snapshot = self.last_snapshot.on_disk();
         let (disk, links, is_leader_silent, learners) =
             tokio::join!(self.disk_check.run(snapshot), self.try_links(), self.is_leader_silent(), self.learners());
+        let is_leader_silent = match is_leader_silent {
+            Some(false) => Some(self.has_lost_leader(&links).await),
+            known => known,
+        };
 
         let (stalled, idle) = {
             let incidents = self.incidents.lock();
@@ -110,6 +118,20 @@ impl ServerContext {
         let mut links = attempts.join_all().await;
         links.sort_by_key(|(id, _)| *id);
         links
+    }
+
+    /// Whether the open connection to the leader has failed like the new one. A failed attempt has taken longer than a
+    /// usual tick, so the silence may only show now.
+    async fn has_lost_leader(&self, links: &[(ServerId, Option<Link>)]) -> bool {
+        let Some(serving) = self.serving() else { return false };
+        if !servers_with(links, &[Link::Silent]).contains(&serving.leader) {
+            return false;
+        }
+        // The demo's attempt fails at once, but its cut also holds back the pings.
+        if self.cut_links.lock().contains(&serving.leader) {
+            return true;
+        }
+        timeout(OWNER_PATIENCE, self.is_leader_silent()).await == Ok(Some(true))
     }
 
     /// The learners that are synchronised with this server. `None` unless it leads, or if the owner thread doesn't
