@@ -25,6 +25,11 @@ pub fn of(mirror: &Mirror) -> Result<Deployment, Obstacle> {
     let connections = connections(mirror, &deployment);
     let sessions = Sessions::of(mirror, &deployment, connections.as_ref().map(|counts| counts.iter().sum()));
     take_clients(&mut deployment, connections.as_deref(), sessions.timeouts_ms.len());
+    // A server that doesn't answer the lab may still have clients.
+    let is_unasked = |server: &DeployedServer| mirror.presence(server.id) == Presence::Unknown(Unread::NoAnswer);
+    if deployment.servers.iter().any(is_unasked) && !deployment.assumed.contains(&Assumed::Clients) {
+        deployment.assumed.insert(0, Assumed::Clients);
+    }
     take_session_timeout(&mut deployment, &sessions);
     if deployment.servers.iter().any(|server| is_out_of_service(mirror, server.id)) {
         deployment.assumed.insert(0, Assumed::AllServe);

@@ -172,3 +172,13 @@ fn the_deployment_of_a_what_if_marks_its_added_clients() {
     let is_assumed = |field: Field| field.is_assumed(moment.deployment());
     assert_eq!([Field::Clients(0), Field::Session, Field::TickTime].map(is_assumed), [true, true, false]);
 }
+
+#[test]
+fn the_clients_are_assumed_beside_a_server_that_does_not_answer() {
+    let mut mirror = Real { streamed: &[], ..NINE_CLIENTS }.mirror();
+    assert!(!of(&mirror).unwrap().assumed.contains(&Assumed::Clients));
+
+    let step = ServerStep { at: Instant(2), server: ServerId(1), items: Vec::new() };
+    mirror.apply_extended(&step.with(None).annexed(Some(Annex::Observation(Observation::Unread(Unread::NoAnswer)))));
+    assert!(of(&mirror).unwrap().assumed.contains(&Assumed::Clients));
+}
