@@ -110,7 +110,10 @@ impl Evidence {
             return Some(link);
         }
         self.all_concerns(id).into_iter().find(|concern| match concern {
-            Concern::CannotReach(other) | Concern::HandshakeFails(other) => self.leader() == Some(*other),
+            // If nobody reaches the leader, the fault is the leader's.
+            Concern::CannotReach(other) | Concern::HandshakeFails(other) => {
+                self.leader() == Some(*other) && !self.is_cut_off(*other)
+            }
             other => matches!(other, Concern::NoLeader | Concern::Behind | Concern::LeaderSilent),
         })
     }

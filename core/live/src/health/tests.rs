@@ -170,7 +170,7 @@ fn an_expired_certificate_forbids_each_stop_but_fails_no_write() {
         server.reaches.values_mut().for_each(|is_reached| *is_reached = false);
         server.refused = Some(server.reaches.keys().copied().collect());
     });
-    assert_eq!((answers(&expired).as_str(), expired.health().writes), ("nnn", WriteState::Unknown));
+    assert_eq!((answers(&expired).as_str(), expired.health().writes), ("nnn", WriteState::Ready));
     assert!(expired.can_stop(ServerId(3)).to_string().contains("server 1 can't make a new connection to server 3"));
 }
 
