@@ -72,6 +72,8 @@ async fn connected() -> (Quorum<()>, TcpStream, TcpStream) {
     let shared = Arc::new(Connections {
         me: ServerId(1),
         broken: Refusals::new(),
+        redials: Mutex::default(),
+        looping: Refusals::new(),
         mailbox: Arc::new(Mailbox::new()),
         disk: Arc::new(DiskBacklog::new(LINGER)),
         owner: Handle::current(),
