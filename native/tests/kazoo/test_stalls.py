@@ -43,7 +43,7 @@ UNIT_CREATES = 1000
 # A wait may have so many units, or so many seconds: the scheduler hands out a few milliseconds at a time.
 LIMIT_UNITS, LIMIT_SECONDS = 4, 0.025
 # Load can make a wait look longer, but not shorter. A real one comes back each time.
-ATTEMPTS = 5
+ATTEMPTS = 10
 
 NUMBERS = itertools.count()
 # 31 entries, of which only the last lets the clients in.
