@@ -49,7 +49,9 @@ test('a refused host is found from Health, among many others, and during an outa
   await click(lab, `${leaker} summary`);
   await shows(lab, `${leaker} details > p`, 'Check whether that client leaks connections');
 
-  const chinese = await fresh(on, { address, before: () => localStorage.setItem('zebu-language', 'zh-CN') });
+  // The script also runs on the blank page, which has no storage.
+  const inChinese = () => location.protocol === 'http:' && localStorage.setItem('zebu-language', 'zh-CN');
+  const chinese = await fresh(on, { address, before: inChinese });
   await click(chinese, '.hosts-alert button');
   await click(chinese, `${leaker} summary`);
   await shows(chinese, `${leaker} details > p`, '检查这个客户端是否泄漏连接');
