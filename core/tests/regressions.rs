@@ -673,3 +673,19 @@ fn a_new_voter_replaces_one_of_two_but_not_two_of_three() {
     script.stop(&[2]).write(&[1, 3]).stop(&[1, 3]).start_with(&[2, 4], &[2, 4]).run(20_000);
     script.expect(json!({ "not": { "serving": 2 } })).play();
 }
+
+/// The step in which a sync fails may also be the one in which a report of the position is due. That only holds for a
+/// few milliseconds, so this tries many moments.
+#[test]
+fn a_server_that_has_exited_after_a_failed_sync_joins_again() {
+    for pause_ms in (0..350).step_by(5) {
+        let mut script = Script::new(json!({}));
+        script.operate(THREE, json!("keep-manifest")).start_with(THREE, THREE).write(THREE);
+        connect(&mut script, 3).run(pause_ms).press(ask("create /before")).run(100);
+
+        script.press(json!({ "trouble": { "disk-full": { "server": 1, "full": true } } }));
+        script.press(ask("create /x")).run(1000).expect(json!({ "not": { "serving": 1 } }));
+        script.press(json!({ "trouble": { "disk-full": { "server": 1, "full": false } } }));
+        script.start(&[1]).write(THREE).play();
+    }
+}

@@ -79,7 +79,7 @@ pub enum Effect {
     },
     /// The server starts (`Some`) or stops (`None`) serving clients. When it stops, all client connections end.
     Serving(Option<Serving>),
-    /// Stop this process. Continuing would break a guarantee.
+    /// Stop this process, without carrying out later effects. Continuing would break a guarantee.
     Halt(HaltReason),
     /// Something worth reporting to people. Has no other effect.
     Report(ProtocolEvent),

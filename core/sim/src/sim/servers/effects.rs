@@ -79,6 +79,10 @@ impl ServerDriver<'_> {
     pub(super) fn carry_out(&mut self, fx: &mut Effects) {
         let server = self.id();
         for effect in fx.drain() {
+            // The server has halted in this step. Its clients notice that, but a process that has ended does nothing more.
+            if !self.process().is_running() && !matches!(effect, Effect::Serving(None)) {
+                continue;
+            }
             match effect {
                 Effect::Notify { to, notification } => {
                     self.cx.checks.on_vote(self.index, server, &self.processes[self.index].disk.media, &notification);
