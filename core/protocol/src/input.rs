@@ -175,6 +175,11 @@ impl Submission {
         Submission::Write { session, xid, op: OpCode::Ping, body: Bytes::new(), auth: Vec::new() }
     }
 
+    /// A sync that the driver asks for itself, without a session.
+    pub fn own_sync(xid: i32) -> Submission {
+        Submission::Sync { session: SessionId::NONE, xid, path: "/".into() }
+    }
+
     /// Asks for a filler: a transaction that changes nothing, but has a new zxid, so that an idle server can make
     /// another snapshot. It belongs to no connection, and gets no reply.
     pub fn filler() -> Submission {

@@ -7,7 +7,7 @@ use tracing_subscriber::field::MakeExt as _;
 use tracing_subscriber::fmt::format::{FormatFields, debug_fn};
 use zebu_server::support::printable::{printable, printable_lines};
 
-/// Prints a line on standard output, as `println!` does. If the reader has stopped early, the program ends quietly.
+/// Prints a line on standard output, as `println!` does. If nobody reads it, the program continues without it.
 macro_rules! say {
     ($($text:tt)*) => { $crate::output::line(format_args!($($text)*)) };
 }
@@ -19,19 +19,17 @@ macro_rules! say_error {
 }
 pub(crate) use say_error;
 
-/// Prints a line. Ends the program if that isn't possible.
+/// Prints a line. Ends the program if a reader would miss it.
 pub fn line(text: Arguments<'_>) {
-    match try_line(text) {
-        Ok(true) => {}
-        Ok(false) => std::process::exit(0),
-        Err(error) => {
-            say_error!("zebu: {error}");
-            std::process::exit(1);
-        }
+    // A reader that has stopped, such as `head`, must not end the work, nor hide its exit code.
+    if let Err(error) = try_line(text) {
+        say_error!("zebu: {error}");
+        std::process::exit(1);
     }
 }
 
-/// Prints a line, for commands that have something to finish first. Returns false if the reader has stopped early.
+/// Prints a line, for commands that only end with their reader, or have something to finish first.
+/// Returns false if the reader has stopped early.
 ///
 /// # Errors
 /// The line can't be written for another reason.

@@ -2,9 +2,13 @@
 
 use crate::cmd::cli;
 use crate::{Cli, help, missing_command};
+use clap::builder::{PathBufValueParser, TypedValueParser as _};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Command, CommandFactory as _, FromArgMatches as _};
+use std::any::TypeId;
 use std::ffi::OsString;
+use std::path::PathBuf;
+use zebu_server::support::user_file;
 
 /// The commands as `zebu --help` lists them.
 const GROUPS: [(&str, &[&str]); 6] = [
@@ -29,7 +33,7 @@ const NAME_WIDTH: usize = 13;
 
 /// The definition of all commands and options.
 pub fn definition() -> Command {
-    let program = lay_out_after_help(Cli::command()).max_term_width(MAX_HELP_WIDTH);
+    let program = refuse_dashes(lay_out_after_help(Cli::command())).max_term_width(MAX_HELP_WIDTH);
     let styles = program.get_styles();
     let (header, literal) = (styles.get_header(), styles.get_literal());
 
@@ -57,6 +61,27 @@ fn lay_out_after_help(mut command: Command) -> Command {
         command = command.after_help(help::lay_out(&text));
     }
     command.mut_subcommands(lay_out_after_help)
+}
+
+/// Refuses `-` for each file or directory whose help doesn't offer it, as `FILE|-` does. The command would take it for
+/// the name of a file, while the user's pipe gets nothing.
+fn refuse_dashes(command: Command) -> Command {
+    let refuse = |path: PathBuf| {
+        if user_file::is_dash(&path) {
+            return Err("this can't be standard input or output; give a path, or ./- for a file of that name");
+        }
+        Ok(path)
+    };
+    let command = command.mut_args(|argument| {
+        let is_path = argument.get_value_parser().type_id() == TypeId::of::<PathBuf>();
+        let offers_dash = argument.get_value_names().into_iter().flatten().any(|name| name.ends_with("|-"));
+        if is_path && !offers_dash {
+            argument.value_parser(PathBufValueParser::new().try_map(refuse))
+        } else {
+            argument
+        }
+    });
+    command.mut_subcommands(refuse_dashes)
 }
 
 /// Ends the process after a mistake, or after printing the help.

@@ -192,6 +192,7 @@ class Guide(GuideTest):
         self.begin_secure()
         self.stop_application()
         self.follow("Make a backup")
+        self.follow("Streams")
         self.on("client", "scp zk1:monday.snapshot .; scp -r zk2:/etc/zebu saved-zebu")
         for host in THREE:
             self.hosts.install(host)

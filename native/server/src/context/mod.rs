@@ -3,6 +3,7 @@
 //! The module `run` creates one `ServerContext` for each server. The *owner thread* is the only thread that uses the
 //! core's server. Other threads reach it through its mailbox, `ServerContext::owner`.
 
+pub mod leader_sync;
 pub mod trace_mask;
 
 use crate::audit::AuditLog;
@@ -26,6 +27,7 @@ use crate::stream::journal_file::JournalFile;
 use crate::support::clock::{Clock, wall_millis};
 use crate::support::mailbox::Mailbox;
 use crate::tls::PortTls;
+use leader_sync::LeaderSyncs;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::fmt;
@@ -117,6 +119,8 @@ pub struct ServerContext {
     /// A server whose files were removed saves its tree from memory before it ends. This says whether that backup has
     /// made progress since the watchdog's last check, so that the watchdog doesn't end the process.
     pub has_rescued_more: AtomicBool,
+    /// The syncs before snapshots for operators.
+    pub leader_syncs: LeaderSyncs,
     /// Whether a shutdown was requested.
     pub is_stopping: AtomicBool,
     /// The metrics.
@@ -166,6 +170,7 @@ impl ServerContext {
             serving: Mutex::new(None),
             has_served: AtomicBool::new(false),
             has_rescued_more: AtomicBool::new(false),
+            leader_syncs: LeaderSyncs::default(),
             is_stopping: AtomicBool::new(false),
             metrics,
             trace: TraceMask::default(),

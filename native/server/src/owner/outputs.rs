@@ -2,6 +2,7 @@
 
 use crate::clients::session_ends::SessionEnd;
 use crate::config_file::ServerLine;
+use crate::context::leader_sync::OWN_CONN;
 use crate::context::trace_mask::{self, TraceMask};
 use crate::context::{OwnerRequest, ServerContext, role};
 use crate::net::refusals::Refusals;
@@ -182,6 +183,7 @@ pub(super) fn carry_out(
                     quorum.send(conn, msg, || *uncommitted);
                 }
             }
+            Effect::ToClient { conn: OWN_CONN, msg } => context.leader_syncs.on_message(&msg),
             Effect::ToClient { conn, msg } => {
                 let is_reply = matches!(msg, ToClient::Reply { .. });
                 let is_queued = context.conns.queue(conn, msg);

@@ -4,12 +4,9 @@ use crate::store::dir::Folders;
 use crate::store::log::source::FileSource;
 use crate::store::manifest;
 use crate::store::snapshots::SnapshotFile;
-use crate::store::snapshots::compression::{GZIP_MAGIC, SNAPPY_MAGIC};
 use crate::support::files::{self, FileError, ReadAhead};
-use std::fs::File;
-use std::io::{ErrorKind, Read as _};
+use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
-use zebu_protocol::disk::names::{self, Compression, DataFile};
 use zebu_protocol::disk::txn_log::{HEADER_SIZE, LogEnd, LogRecord, LogScanner, LogSource as _};
 use zebu_protocol::id::Zxid;
 use zebu_protocol::tree::Tree;
@@ -134,26 +131,6 @@ impl LogFacts {
     }
 }
 
-/// The zxid and compression of a snapshot file. They come from its name. If the name is unusual, the zxid is unknown and
-/// the first bytes show the compression.
-pub fn kind_of_snapshot(path: &Path) -> Result<(Option<Zxid>, Compression), FileError> {
-    let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
-    if let Some(DataFile::Snapshot(zxid, compression)) = names::parse(name) {
-        return Ok((Some(zxid), compression));
-    }
-    let mut bytes = Vec::new();
-    let file = File::open(path).map_err(FileError::new("can't open", path))?;
-    file.take(SNAPPY_MAGIC.len() as u64).read_to_end(&mut bytes).map_err(FileError::new("can't read", path))?;
-    let compression = if bytes.starts_with(GZIP_MAGIC) {
-        Compression::Gzip
-    } else if bytes.starts_with(SNAPPY_MAGIC) {
-        Compression::Snappy
-    } else {
-        Compression::None
-    };
-    Ok((None, compression))
-}
-
 /// The content of a snapshot file.
 #[derive(Debug)]
 pub struct SnapshotFacts {
@@ -164,14 +141,13 @@ pub struct SnapshotFacts {
 }
 
 impl SnapshotFacts {
-    /// Reads a whole snapshot file.
+    /// Reads a whole snapshot file, a pipe, or standard input for `-`.
     ///
     /// # Errors
     /// What is wrong with it.
     pub fn gather(path: &Path) -> Result<SnapshotFacts, String> {
-        let (zxid, compression) = kind_of_snapshot(path).map_err(|e| e.to_string())?;
-        let file = SnapshotFile::open(path, compression, ReadAhead::Off).map_err(|e| e.to_string())?;
-        let (tree, end) = file.tree(zxid).map_err(|e| e.to_string())?;
+        let file = SnapshotFile::given(path, &std::env::temp_dir()).map_err(|e| e.to_string())?;
+        let (tree, end) = file.tree(file.named_zxid()).map_err(|e| e.to_string())?;
         Ok(SnapshotFacts { tree, digest: end.digest.map(|digest| (digest.zxid, digest.tree)) })
     }
 

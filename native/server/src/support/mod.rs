@@ -12,4 +12,5 @@ pub(crate) mod mailbox;
 pub(crate) mod memory_limit;
 pub mod printable;
 pub mod task;
+pub mod user_file;
 pub mod version;

@@ -3,15 +3,13 @@
 use super::outcome::WrittenFile;
 use crate::cmd::disk::location::{Location, LocationError};
 use crate::output::say_error;
-use std::fs::File;
-use std::io::{self, Write as _};
-use std::path::Path;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
 use zebu_protocol::disk::adler::Adler32;
 use zebu_protocol::disk::snapshot::SnapshotWriter;
 use zebu_protocol::tree::Tree;
-use zebu_server::platform::file::{SyncExt as _, with_mode};
 use zebu_server::store::backup::past_state::{self, PastState, PastStateError, Until};
-use zebu_server::store::backup::{Backup, Consistency};
+use zebu_server::store::backup::{BackupFacts, Consistency};
 use zebu_server::store::dir::Folders;
 use zebu_server::store::snapshots::Unusable;
 use zebu_server::support::files::{self, FileError};
@@ -36,31 +34,29 @@ pub fn find(source: &Path, log_dir: Option<&Path>) -> Result<Location, Directory
     Ok(location)
 }
 
-/// Writes the state at `until` to the new `file`, and verifies it. The caller removes the file after an error.
-pub fn save(source: &Location, until: Until, allow_fuzzy: bool, file: &Path) -> Result<WrittenFile, DirectoryError> {
-    let folders = &source.folders;
+/// Reads the state at `until`.
+pub fn rebuild(source: &Location, until: Until, allow_fuzzy: bool) -> Result<PastState, DirectoryError> {
     let rescued = source.rescue_places().warnings();
 
     // Such a backup helps most if the directory is of no use.
-    let PastState { tree, consistency, last, next, mut warnings } = past_state::rebuild(folders, until, allow_fuzzy)
+    let mut state = past_state::rebuild(&source.folders, until, allow_fuzzy)
         .inspect_err(|_| rescued.iter().for_each(|warning| say_error!("warning: {warning}")))?;
-    warnings.extend(doubts(folders)?);
-    warnings.extend(rescued);
+    state.warnings.extend(doubts(&source.folders)?);
+    state.warnings.extend(rescued);
+    Ok(state)
+}
 
-    write(&tree, create_private(file)?).map_err(FileError::new("can't write", file))?;
-    let mut backup = Backup::open(file)?;
-    if backup.consistency != Consistency::Exact {
+/// Confirms that a backup of `state` with these `facts` is right.
+pub fn confirm(state: PastState, file: PathBuf, facts: BackupFacts) -> Result<WrittenFile, DirectoryError> {
+    if facts.consistency != Consistency::Exact {
         return Err(Unusable::Wrong("it doesn't match its digest".into()).into());
     }
 
     // The new file's digest only confirms the copy, not its source.
-    backup.consistency = consistency;
-    Ok(WrittenFile { last, next, warnings, ..WrittenFile::new(file.into(), backup) })
-}
-
-/// Creates a file that only its owner can read: a backup contains all znodes, whatever their ACLs are.
-pub fn create_private(path: &Path) -> Result<File, FileError> {
-    with_mode(0o600).write(true).create_new(true).open(path).map_err(FileError::new("can't create", path))
+    let PastState { consistency, last, next, warnings, .. } = state;
+    let mut written = WrittenFile { last, next, warnings, ..WrittenFile::new(file, facts) };
+    written.backup.consistency = consistency;
+    Ok(written)
 }
 
 /// Why the folders may lack the last transactions.
@@ -76,17 +72,17 @@ fn doubts(folders: &Folders) -> Result<Vec<String>, FileError> {
     Ok(found.map(|(_, doubt)| format!("{}: {doubt}", folders.snapshots.display())).collect())
 }
 
-fn write(tree: &Tree, mut file: File) -> io::Result<()> {
+/// Writes the backup of a tree.
+pub fn write(tree: &Tree, out: &mut dyn Write) -> io::Result<()> {
     let (mut written, mut sum) = (Ok(()), Adler32::new());
     tree.write_file(|piece| {
         if written.is_ok() {
             sum.update(&piece);
-            written = file.write_all(&piece);
+            written = out.write_all(&piece);
         }
     });
     written?;
 
     // Apache's `restore` has no file name, so it takes the zxid from here.
-    file.write_all(&SnapshotWriter::last_zxid(sum, tree.applied()))?;
-    file.fsync()
+    out.write_all(&SnapshotWriter::last_zxid(sum, tree.applied()))
 }

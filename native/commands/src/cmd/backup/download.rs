@@ -4,7 +4,7 @@ use super::denial;
 use crate::client::admin::BuildError;
 use crate::client::admin_route::{AdminRoute, NEEDS_ADMIN_PORT};
 use crate::client::http::{next_bytes, reason, send};
-use crate::client::server_status::{ServerStatus, StatusError};
+use crate::client::server_status::{Role, ServerStatus, StatusError};
 use axum::body::{Body, to_bytes};
 use axum::http::{Request, Response, StatusCode};
 use std::io::{self, Write};
@@ -54,8 +54,8 @@ pub enum DownloadError {
     #[error("the server sent no snapshot: {0}")]
     Refused(String),
     #[error(
-        "skipping this server: it has no leader, so its data may be out of date. If it has the only copy, use \
-         --allow-stale"
+        "skipping this server: it has no leader that confirms its data, which may be out of date. If it has the only \
+         copy, use --allow-stale"
     )]
     NoLeader,
     #[error(
@@ -65,8 +65,19 @@ pub enum DownloadError {
     NoStaleSnapshot,
     #[error("the download ended after {received} of {expected} bytes")]
     Incomplete { received: u64, expected: u64 },
-    #[error("can't write the backup file: {0}")]
+    #[error("can't write the backup: {0}")]
     Write(io::Error),
+}
+
+/// Whether a snapshot has all writes that were acknowledged before its download.
+#[derive(Clone, Copy, Debug)]
+pub enum Freshness {
+    /// Yes, as the leader has confirmed.
+    Synced,
+    /// The server has no leader, or got no answer from it.
+    Stale,
+    /// The server is a follower or an observer that doesn't ask its leader.
+    Unknown,
 }
 
 /// A client of one AdminServer.
@@ -81,8 +92,9 @@ impl AdminClient<'_> {
     ///
     /// # Errors
     /// See [`DownloadError`].
-    pub async fn snapshot(&self, allow_stale: bool, out: &mut impl Write) -> Result<(), DownloadError> {
-        if !self.has_leader().await? && !allow_stale {
+    pub async fn snapshot(&self, allow_stale: bool, out: &mut dyn Write) -> Result<Freshness, DownloadError> {
+        let has_leader = self.has_leader().await?;
+        if !has_leader && !allow_stale {
             return Err(DownloadError::NoLeader);
         }
 
@@ -96,6 +108,7 @@ impl AdminClient<'_> {
             });
         };
 
+        let is_synced = response.headers().get("synced").map(|synced| synced == "true");
         let (mut body, mut received) = (response.into_body(), 0);
         // A broken connection shows in the size.
         while let Ok(Some(piece)) = timeout(self.patience, next_bytes(&mut body)).await? {
@@ -105,7 +118,23 @@ impl AdminClient<'_> {
             }
             out.write_all(&piece).map_err(DownloadError::Write)?;
         }
-        if received == expected { Ok(()) } else { Err(DownloadError::Incomplete { received, expected }) }
+        if received != expected {
+            return Err(DownloadError::Incomplete { received, expected });
+        }
+
+        Ok(match is_synced {
+            Some(true) => Freshness::Synced,
+            Some(false) => Freshness::Stale,
+            None if !has_leader => Freshness::Stale,
+            None if self.leads().await => Freshness::Synced,
+            None => Freshness::Unknown,
+        })
+    }
+
+    /// Whether the server says that it is the leader or standalone.
+    async fn leads(&self) -> bool {
+        let status = self.route.admin.status(WORD_TIMEOUT).await;
+        status.is_ok_and(|status| matches!(status.role, Role::Leader | Role::Standalone))
     }
 
     /// This also finds out whether the address is that of an AdminServer.
@@ -138,7 +167,9 @@ impl AdminClient<'_> {
         let body = timeout(self.patience, to_bytes(response.into_body(), MAX_JSON)).await?;
         let fields: serde_json::Value = serde_json::from_slice(&body.map_err(DownloadError::Http)?).unwrap_or_default();
         match fields["error"].as_str() {
-            Some(error) if error.contains("not currently serving") => Err(DownloadError::NoLeader),
+            Some(error) if error.contains("not currently serving") || error.contains("allowStale=true") => {
+                Err(DownloadError::NoLeader)
+            }
             Some(error) => Err(DownloadError::Refused(error.into())),
             None if status.is_success() => Ok(fields),
             None => Err(DownloadError::Refused(status.to_string())),

@@ -4,10 +4,11 @@ use std::path::Path;
 use zebu_protocol::id::Zxid;
 use zebu_server::store::backup::Backup;
 use zebu_server::store::dir::Folders;
-use zebu_server::store::inspect::{LogFacts, kind_of_snapshot};
+use zebu_server::store::inspect::LogFacts;
 use zebu_server::store::start::explain::ConfigWord;
 use zebu_server::store::{kept, manifest};
 use zebu_server::support::files::{self, FileError};
+use zebu_server::support::user_file;
 
 /// Logs that a restore of a single snapshot leaves out.
 pub struct LaterLogs {
@@ -18,8 +19,12 @@ pub struct LaterLogs {
 
 impl LaterLogs {
     pub fn find(file: &Path, backup: &Backup) -> Result<Option<LaterLogs>, FileError> {
-        let (dir, (named, _)) = (files::folder_of(file), kind_of_snapshot(file)?);
-        let snapshot = named.unwrap_or(backup.zxid);
+        // A stream is in no directory.
+        if user_file::is_dash(file) || !file.is_file() {
+            return Ok(None);
+        }
+
+        let (dir, snapshot) = (files::folder_of(file), backup.file.named_zxid().unwrap_or(backup.facts.zxid));
         let last = match files::logs(dir)?.pop() {
             Some((first, log)) => Some(LogFacts::gather(&log, |_, _| true)?.span.map_or(first, |(_, last)| last)),
             None => None,

@@ -5,6 +5,7 @@ mod directory;
 mod download;
 mod later_logs;
 mod outcome;
+mod output;
 mod partial;
 pub mod restore;
 mod running;

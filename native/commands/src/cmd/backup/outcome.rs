@@ -1,22 +1,23 @@
 //! Prints the result of `zebu backup` or `zebu restore`.
 
 use crate::cmd::disk::show;
-use crate::output::{say, say_error};
+use crate::output::{self, say_error};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
-use std::fmt::Display;
+use std::fmt::{Arguments, Display};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use zebu_protocol::wire::txn::{Txn, TxnBody};
-use zebu_server::store::backup::Backup;
+use zebu_server::store::backup::BackupFacts;
+use zebu_server::support::user_file;
 
 /// A file that was written.
 pub struct WrittenFile {
     /// Its path.
     pub file: PathBuf,
     /// Its content.
-    pub backup: Backup,
+    pub backup: BackupFacts,
     /// The last transaction that was taken from a log.
     pub last: Option<Txn>,
     /// The first transaction of the log that was left out.
@@ -43,6 +44,20 @@ pub enum Deed {
 
 /// Prints which file was written and what it contains, or the error. Returns the exit code.
 pub fn print(command: &str, result: Result<WrittenFile, impl Display>, json: bool) -> ExitCode {
+    print_with(output::line, command, result, json)
+}
+
+/// Like [`print`], but all goes to standard error, since standard output has the backup.
+pub fn print_beside_stream(command: &str, result: Result<WrittenFile, impl Display>, json: bool) -> ExitCode {
+    print_with(output::error_line, command, result, json)
+}
+
+fn print_with(
+    say: fn(Arguments<'_>),
+    command: &str,
+    result: Result<WrittenFile, impl Display>,
+    json: bool,
+) -> ExitCode {
     let outcome = match result {
         Ok(outcome) => outcome,
         Err(error) => {
@@ -51,7 +66,7 @@ pub fn print(command: &str, result: Result<WrittenFile, impl Display>, json: boo
         }
     };
 
-    say!("{}", if json { outcome.json().to_string() } else { outcome.text() });
+    say(format_args!("{}", if json { outcome.json().to_string() } else { outcome.text() }));
     for warning in &outcome.warnings {
         say_error!("zebu {command}: warning: {warning}");
     }
@@ -60,7 +75,7 @@ pub fn print(command: &str, result: Result<WrittenFile, impl Display>, json: boo
 
 impl WrittenFile {
     /// A file for which no log was read.
-    pub fn new(file: PathBuf, backup: Backup) -> WrittenFile {
+    pub fn new(file: PathBuf, backup: BackupFacts) -> WrittenFile {
         WrittenFile {
             file,
             backup,
@@ -80,7 +95,8 @@ impl WrittenFile {
             Deed::Restored => "restored the running ensemble from",
             Deed::WouldSend => "would send the leader",
         };
-        let mut lines = vec![format!("{verb} {}: {}", self.file.display(), self.backup)];
+        let file = if user_file::is_dash(&self.file) { "the stream".into() } else { self.file.to_string_lossy() };
+        let mut lines = vec![format!("{verb} {file}: {}", self.backup)];
         lines.extend(self.last.iter().map(|txn| format!("last transaction included:  {}", describe(txn))));
         lines.extend(self.next.iter().map(|txn| format!("first transaction left out: {}", describe(txn))));
         lines.extend(self.remark.clone());
@@ -106,12 +122,17 @@ impl WrittenFile {
 
 /// A transaction with its local time, and without its data, which may be secret.
 fn describe(Txn { header, body, .. }: &Txn) -> String {
-    let time = Timestamp::from_millisecond(header.time_ms).map_or_else(
-        |_| format!("{} ms", header.time_ms),
-        |time| format!("{:.3}", time.display_with_offset(TimeZone::system().to_offset(time))),
-    );
+    let time = local_time(header.time_ms);
     let path = path(body).map_or_default(|path| format!(" {path:?}"));
     format!("{}  {time}  {}{path}", show::hex(header.zxid), show::kind(body))
+}
+
+/// Milliseconds since 1970 as a time of this machine's zone.
+pub fn local_time(time_ms: i64) -> String {
+    Timestamp::from_millisecond(time_ms).map_or_else(
+        |_| format!("{time_ms} ms"),
+        |time| format!("{:.3}", time.display_with_offset(TimeZone::system().to_offset(time))),
+    )
 }
 
 /// The first znode that a transaction names.

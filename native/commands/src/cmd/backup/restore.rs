@@ -3,7 +3,7 @@
 use super::directory::{self, DirectoryError};
 use super::later_logs::LaterLogs;
 use super::outcome::{self, Deed, WrittenFile};
-use super::partial::remove_when_stopped;
+use super::output::create_private;
 use super::running::{Running, RunningError};
 use crate::client::access::AccessFlags;
 use crate::client::admin_route::{AdminRoute, AdminUrl};
@@ -17,12 +17,12 @@ use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::lineage::Lineage;
 use zebu_server::config_file::{ConfigError, JavaArgs, ZooCfg};
 use zebu_server::platform::file::belongs_to_root;
-use zebu_server::store::backup::Backup;
 use zebu_server::store::backup::past_state::Until;
+use zebu_server::store::backup::{Backup, BackupFacts};
 use zebu_server::store::kept;
 use zebu_server::store::operator::replace::{Replacement, Restored};
 use zebu_server::store::operator::{OperatorError, is_open, open_port};
-use zebu_server::store::snapshots::Unusable;
+use zebu_server::store::snapshots::{SnapshotFile, Unusable};
 use zebu_server::store::start::explain::ConfigWord;
 use zebu_server::support::files::{self, FileError};
 use zebu_server::support::{clock, entropy};
@@ -35,7 +35,8 @@ const COMMAND: &str = "zebu restore";
 #[command(after_help = AFTER_HELP, mut_group("AccessFlags", |group| group.conflicts_with("config")))]
 pub struct Args {
     /// The backup: a file written by `zebu backup`, a snapshot of Zebu or Apache ZooKeeper, a data directory
-    /// with its logs, or the zoo.cfg that names them.
+    /// with its logs, or the zoo.cfg that names them. - is standard input.
+    #[arg(value_name = "FILE|-")]
     file: PathBuf,
     /// The zoo.cfg of the stopped server, or its directory. Without --replace, its data directories must have no snapshots
     /// or logs.
@@ -127,11 +128,15 @@ fn restore(args: &Args, config: &Path) -> Result<WrittenFile, RestoreError> {
         location::require_data_dir(config, &cfg.data_dir).map_err(DirectoryError::from)?;
     }
     let invalid = |why| RestoreError::Invalid(args.file.clone(), why);
-    let (source, later_logs) =
-        if location::is_location(&args.file) { (open_directory(args, &cfg)?, None) } else { open_file(args)? };
+    // Temporary files go to the disk that gets the data.
+    let temp_dir = cfg.data_dir.ancestors().find(|dir| dir.is_dir()).unwrap_or(Path::new("."));
+    let open = if location::is_location(&args.file) { open_directory } else { open_file };
+    let Source { backup: opened, written: source, later_logs } = open(args, temp_dir)?;
     let backup = &source.backup;
     let zxid = if cfg.standalone { backup.zxid } else { member_zxid(backup) };
-    let tree = backup.load(zxid).map_err(invalid)?;
+    let tree = opened.load(zxid).map_err(invalid)?;
+    // A temporary file would take room that the data needs.
+    drop(opened);
     if let Some(id) = running_member(&cfg) {
         return Err(RestoreError::Running(id));
     }
@@ -176,7 +181,9 @@ fn read_config(args: &Args, config: &Path) -> Result<ZooCfg, RestoreError> {
     match ZooCfg::review(config, &args.java).and_then(|review| review.result) {
         Ok(cfg) => Ok(cfg),
         // The advice for a broken configuration would ruin the backup.
-        Err(_) if Backup::open(config).is_ok() => Err(RestoreError::Swapped(config.into())),
+        Err(_) if config.is_file() && open_backup(config, files::folder_of(config)).is_ok() => {
+            Err(RestoreError::Swapped(config.into()))
+        }
         Err(error) => Err(error.into()),
     }
 }
@@ -200,7 +207,7 @@ fn owner_warning(cfg: &ZooCfg, snapshot: &Path) -> Result<Option<String>, FileEr
 }
 
 /// A reconfiguration must get a higher version than any list of members that this server has.
-fn accepted_epoch(backup: &Backup, cfg: &ZooCfg, plan: &Replacement) -> Epoch {
+fn accepted_epoch(backup: &BackupFacts, cfg: &ZooCfg, plan: &Replacement) -> Epoch {
     let missed = plan.manifest().members.iter().flat_map(|missed| missed.members.in_force());
     let version = missed.map(|list| list.version()).fold(cfg.ensemble.version(), i64::max);
     backup.accepted_epoch_at(clock::wall_millis()).max(Zxid(version).epoch())
@@ -213,36 +220,49 @@ fn command_line(args: &Args, config: &Path) -> String {
     format!("{COMMAND} --replace {} {}{logs}", word(&args.file), word(config))
 }
 
-/// Makes a backup of a data directory, in a temporary file on the disk that gets the data.
-fn open_directory(args: &Args, cfg: &ZooCfg) -> Result<WrittenFile, RestoreError> {
-    let location = directory::find(&args.file, args.log_dir.as_deref())?;
-    let place = cfg.data_dir.ancestors().find(|dir| dir.is_dir()).unwrap_or(Path::new("."));
-    let file = place.join(format!("restore.{:x}.tmp", entropy::seed()));
-    remove_when_stopped(&file)?;
-
-    let saved = directory::save(&location, Until::End, false, &file);
-    // The backup keeps the file open.
-    files::remove(&file)?;
-    Ok(saved?)
+/// What is restored.
+struct Source {
+    backup: Backup,
+    /// What the operator is told about it.
+    written: WrittenFile,
+    later_logs: Option<LaterLogs>,
 }
 
-fn open_file(args: &Args) -> Result<(WrittenFile, Option<LaterLogs>), RestoreError> {
+fn open_backup(path: &Path, temp_dir: &Path) -> Result<Backup, Unusable> {
+    Backup::check(SnapshotFile::given(path, temp_dir)?)
+}
+
+/// Makes a backup of a data directory, in a temporary file.
+fn open_directory(args: &Args, temp_dir: &Path) -> Result<Source, RestoreError> {
+    let state = directory::rebuild(&directory::find(&args.file, args.log_dir.as_deref())?, Until::End, false)?;
+    let file = temp_dir.join(format!("restore.{:x}.tmp", entropy::seed()));
+    let written =
+        directory::write(&state.tree, &mut create_private(&file)?).map_err(FileError::new("can't write", &file));
+    let opened = written.map(|()| open_backup(&file, temp_dir));
+    // The backup keeps the file open.
+    files::remove(&file)?;
+
+    let backup = opened?.map_err(DirectoryError::Invalid)?;
+    Ok(Source { written: directory::confirm(state, file, backup.facts.clone())?, backup, later_logs: None })
+}
+
+fn open_file(args: &Args, temp_dir: &Path) -> Result<Source, RestoreError> {
     if args.log_dir.is_some() {
         return Err(RestoreError::LogsForFile(args.file.clone()));
     }
-    let backup = Backup::open(&args.file).map_err(|why| RestoreError::Invalid(args.file.clone(), why))?;
+    let backup = open_backup(&args.file, temp_dir).map_err(|why| RestoreError::Invalid(args.file.clone(), why))?;
 
-    let mut source = WrittenFile::new(args.file.clone(), backup);
-    let later_logs = LaterLogs::find(&args.file, &source.backup).unwrap_or_else(|error| {
-        source.warnings.push(format!("{error}; if newer logs are there, they were not restored"));
+    let mut written = WrittenFile::new(args.file.clone(), backup.facts.clone());
+    let later_logs = LaterLogs::find(&args.file, &backup).unwrap_or_else(|error| {
+        written.warnings.push(format!("{error}; if newer logs are there, they were not restored"));
         None
     });
-    Ok((source, later_logs))
+    Ok(Source { backup, written, later_logs })
 }
 
 /// The zxid with which a restored member starts. Its epoch is 0, so it never replaces the data of a member that was
 /// not restored. Its counter depends on the content, so members that got different backups don't take them for equal.
-fn member_zxid(backup: &Backup) -> Zxid {
+fn member_zxid(backup: &BackupFacts) -> Zxid {
     let mut crc = flate2::Crc::new();
     crc.update(&backup.zxid.0.to_be_bytes());
     crc.update(&backup.digest.to_be_bytes());

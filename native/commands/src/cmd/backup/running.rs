@@ -8,7 +8,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use zebu_client::client::HostPort;
 use zebu_server::store::backup::Backup;
-use zebu_server::store::snapshots::Unusable;
+use zebu_server::store::snapshots::{SnapshotFile, Unusable};
 
 /// Why a running ensemble was not restored.
 #[derive(Debug, thiserror::Error)]
@@ -42,7 +42,8 @@ impl Running<'_> {
         if location::is_location(self.file) {
             return Err(RunningError::NotAFile(self.file.into()));
         }
-        let backup = Backup::open(self.file).map_err(|why| RunningError::Invalid(self.file.into(), why))?;
+        let backup = SnapshotFile::given(self.file, &std::env::temp_dir()).and_then(Backup::check);
+        let Backup { file, facts } = backup.map_err(|why| RunningError::Invalid(self.file.into(), why))?;
 
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(RunningError::Runtime)?;
@@ -50,12 +51,12 @@ impl Running<'_> {
         let answer = if self.is_dry_run {
             runtime.block_on(upload::check(leader, self.replace))
         } else {
-            runtime.block_on(upload::send(leader, self.file, self.replace))
+            runtime.block_on(upload::send(leader, file, self.replace))
         };
         answer.map_err(|error| RunningError::Upload(leader.admin.address.clone(), error))?;
 
         let deed = if self.is_dry_run { Deed::WouldSend } else { Deed::Restored };
-        Ok(WrittenFile { deed, ..WrittenFile::new(self.file.into(), backup) })
+        Ok(WrittenFile { deed, ..WrittenFile::new(self.file.into(), facts) })
     }
 }
 

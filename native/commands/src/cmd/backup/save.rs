@@ -1,9 +1,9 @@
-//! `zebu backup`: saves the state of a running ensemble, or of a data directory, in a file.
+//! `zebu backup`: saves the state of a running ensemble, or of a data directory, in a file or a stream.
 
 use super::directory::{self, DirectoryError};
-use super::download::{AdminClient, DownloadError};
+use super::download::{AdminClient, DownloadError, Freshness};
 use super::outcome::{self, WrittenFile};
-use super::partial::remove_when_stopped;
+use super::output::{self, Output, OutputError};
 use super::time;
 use crate::client::access::AccessFlags;
 use crate::client::admin_route::{AdminRoute, AdminRouteError, AdminUrl};
@@ -11,18 +11,14 @@ use crate::client::route::Target;
 use crate::cmd::disk;
 use crate::output::say_error;
 use jiff::Timestamp;
-use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
-use zebu_protocol::disk::names;
+use tokio::runtime::Runtime;
 use zebu_protocol::id::Zxid;
 use zebu_server::config_file::JavaArgs;
-use zebu_server::platform::file::SyncExt as _;
 use zebu_server::store::backup::past_state::Until;
-use zebu_server::store::backup::{Backup, Consistency};
-use zebu_server::store::snapshots::Unusable;
-use zebu_server::support::entropy;
+use zebu_server::store::backup::{BackupFacts, Consistency};
 use zebu_server::support::files::{self, FileError};
 
 /// The options that can't be combined with those for a directory.
@@ -34,7 +30,8 @@ const DOWNLOAD_OPTIONS: [&str; 8] =
 #[command(group = clap::ArgGroup::new("until").requires("from").conflicts_with_all(DOWNLOAD_OPTIONS))]
 #[command(mut_arg("properties", |arg| arg.hide(true)), mut_arg("ignore_java_env", |arg| arg.hide(true)))]
 pub struct Args {
-    /// The file to write. It is created only when the backup is complete and verified.
+    /// The file to write, or - for standard output. A file is created only when the backup is complete and verified.
+    #[arg(value_name = "FILE|-")]
     file: PathBuf,
     /// Read the snapshots and logs of a stopped server instead of asking a running one. Give its data directory, a copy
     /// of it, or its zoo.cfg. Nothing is changed there.
@@ -66,7 +63,7 @@ pub struct Args {
     /// are writing.
     #[arg(long)]
     allow_fuzzy: bool,
-    /// Also accept a server that has lost its leader. Its data may be out of date. Use this if it has the only copy in
+    /// Also accept a server that can't reach a leader. Its data may be out of date. Use this if it has the only copy in
     /// its memory.
     #[arg(long)]
     allow_stale: bool,
@@ -80,12 +77,8 @@ pub struct Args {
 
 #[derive(Debug, thiserror::Error)]
 enum SaveError {
-    #[error("{} exists; choose another name, or use --overwrite", .0.display())]
-    Exists(PathBuf),
-    #[error("{} is not a regular file; give the name of a new file", .0.display())]
-    NotAFile(PathBuf),
-    #[error("a server would take {} for one of its own files; choose another directory or name", .0.display())]
-    AmongDataFiles(PathBuf),
+    #[error(transparent)]
+    Output(#[from] OutputError),
     #[error(transparent)]
     Route(#[from] AdminRouteError),
     #[error("can't start the async runtime: {0}")]
@@ -103,8 +96,6 @@ enum SaveError {
          `zebu log dump` shows the times"
     )]
     BeforeAllData(Timestamp),
-    #[error("the snapshot is not usable: {0}")]
-    Invalid(#[from] Unusable),
     #[error(
         "the snapshot doesn't match its digest. Apache ZooKeeper sends such snapshots while clients are \
          writing; try again when no client is writing, or use --allow-fuzzy to accept the snapshot"
@@ -112,89 +103,107 @@ enum SaveError {
     Fuzzy,
     #[error("no server sent a usable snapshot, so no backup was written")]
     NoServer,
+    #[error("the stream has only a part of a backup, so discard it")]
+    IncompleteStream,
 }
 
 /// Runs the command.
 pub fn run(args: &Args) -> ExitCode {
-    outcome::print("backup", save(args), args.json)
-}
-
-/// In `snapshot.20260101`, a start or a purge would read the date as the newest zxid.
-fn is_among_data_files(file: &Path) -> bool {
-    let (name, folder) = (file.file_name().unwrap_or_default().to_string_lossy(), files::folder_of(file));
-    names::parse(&name).is_some()
-        && folder.canonicalize().is_ok_and(|folder| folder.ends_with("version-2"))
-        && files::data_files(folder).is_ok_and(|found| !found.is_empty())
+    let print = if output::is_stdout(&args.file) { outcome::print_beside_stream } else { outcome::print };
+    print("backup", save(args), args.json)
 }
 
 fn save(args: &Args) -> Result<WrittenFile, SaveError> {
-    if is_among_data_files(&args.file) {
-        return Err(SaveError::AmongDataFiles(args.file.clone()));
-    }
-    match args.file.symlink_metadata() {
-        Ok(found) if !found.is_file() => return Err(SaveError::NotAFile(args.file.clone())),
-        Ok(_) if !args.overwrite => return Err(SaveError::Exists(args.file.clone())),
-        // Creating the file reports other errors.
-        Ok(_) | Err(_) => {}
-    }
+    let mut output = Output::open(&args.file, args.overwrite)?;
+    let received = match &args.from {
+        Some(source) => from_directory(args, source, &mut output),
+        None => download(args, &mut output),
+    };
+    let saved = received.and_then(|written| Ok(output.finish().map(|()| written)?));
 
-    // The name is random, so that two runs never write to the same file.
-    let mut partial = args.file.clone();
-    partial.as_mut_os_string().push(format!(".{:x}.tmp", entropy::seed()));
-    remove_when_stopped(&partial)?;
-    let Some(source) = &args.from else { return Ok(WrittenFile::new(args.file.clone(), download(args, &partial)?)) };
-
-    let saved = from_directory(args, source, &partial);
-    let removed = files::remove(&partial);
-    let outcome = saved?;
-    removed?;
-    Ok(outcome)
+    let discarded = output.discard();
+    let written = saved?;
+    discarded?;
+    Ok(written)
 }
 
-fn from_directory(args: &Args, source: &Path, partial: &Path) -> Result<WrittenFile, SaveError> {
+fn from_directory(args: &Args, source: &Path, output: &mut Output) -> Result<WrittenFile, SaveError> {
     let location = directory::find(source, args.log_dir.as_deref())?;
     let folders = &location.folders;
-    if [&folders.snapshots, &folders.logs].iter().any(|dir| files::is_same(dir, files::folder_of(&args.file))) {
+    let is_beside_file = |dir: &&PathBuf| files::is_same(dir, files::folder_of(&args.file));
+    if !output::is_stdout(&args.file) && [&folders.snapshots, &folders.logs].iter().any(is_beside_file) {
         return Err(SaveError::InSource(args.file.clone()));
     }
 
     let time = args.until_time.map(|time| Until::Time(time.as_millisecond()));
     let until = args.until_zxid.map(Until::Zxid).or(time).unwrap_or(Until::End);
-    let mut outcome = directory::save(&location, until, args.allow_fuzzy, partial)?;
-    match (args.until_time, &outcome.next) {
-        (Some(time), None) => outcome
+    let mut state = directory::rebuild(&location, until, args.allow_fuzzy)?;
+    match (args.until_time, &state.next) {
+        (Some(time), None) => state
             .warnings
             .push(format!("no transaction is later than {time}, so none was left out; check the time zone")),
-        (Some(time), Some(_)) if outcome.backup.zxid == Zxid::ZERO => return Err(SaveError::BeforeAllData(time)),
+        (Some(time), Some(_)) if state.tree.applied() == Zxid::ZERO => return Err(SaveError::BeforeAllData(time)),
         (Some(_), Some(_)) | (None, _) => {}
     }
 
-    files::rename(partial, &args.file)?;
-    Ok(WrittenFile { file: args.file.clone(), ..outcome })
+    let (facts, ()) = output.receive(|out| {
+        directory::write(&state.tree, out)
+            .map_err(|error| SaveError::File(FileError::new("can't write", &args.file)(error)))
+    })?;
+    Ok(directory::confirm(state, args.file.clone(), facts)?)
 }
 
-fn download(args: &Args, partial: &Path) -> Result<Backup, SaveError> {
+fn download(args: &Args, output: &mut Output) -> Result<WrittenFile, SaveError> {
     let routes = AdminRoute::find(&args.server, &args.access)?;
     let patience = Duration::from_millis(args.timeout.into());
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(SaveError::Runtime)?;
-    for route in &routes {
-        let file = directory::create_private(partial)?;
-        match runtime.block_on(fetch(&AdminClient { route, patience }, file, partial, args)) {
-            Ok(backup) => return Ok(backup),
+
+    // Old data is the last resort, so that a server that is cut off doesn't stand in for one that is up to date.
+    let is_last_resort_needed = args.allow_stale && routes.len() > 1;
+    let rounds: &[bool] = if is_last_resort_needed { &[false, true] } else { &[args.allow_stale] };
+    for (allow_stale, route) in rounds.iter().flat_map(|allow_stale| routes.iter().map(|route| (*allow_stale, route))) {
+        match fetch(&runtime, &AdminClient { route, patience }, allow_stale, args, output) {
+            Ok(written) => return Ok(written),
+            // Another server would not help.
+            Err(error @ SaveError::Download(DownloadError::Write(_))) => return Err(error),
             Err(error) => say_error!("zebu backup: {}", route.explain(&error)),
         }
-        files::remove(partial)?;
+        if !output.start_again()? {
+            return Err(SaveError::IncompleteStream);
+        }
     }
     Err(SaveError::NoServer)
 }
 
-async fn fetch(client: &AdminClient<'_>, mut file: File, partial: &Path, args: &Args) -> Result<Backup, SaveError> {
-    client.snapshot(args.allow_stale, &mut file).await?;
-    file.fsync().map_err(FileError::new("can't sync", partial))?;
-    let backup = Backup::open(partial)?;
-    if backup.consistency == Consistency::Fuzzy && !args.allow_fuzzy {
+fn fetch(
+    runtime: &Runtime,
+    client: &AdminClient<'_>,
+    allow_stale: bool,
+    args: &Args,
+    output: &mut Output,
+) -> Result<WrittenFile, SaveError> {
+    let (facts, freshness) =
+        output.receive(|out| runtime.block_on(client.snapshot(allow_stale, out)).map_err(SaveError::Download))?;
+    if facts.consistency == Consistency::Fuzzy && !args.allow_fuzzy {
         return Err(SaveError::Fuzzy);
     }
-    files::rename(partial, &args.file)?;
-    Ok(backup)
+
+    let warnings = doubt(freshness, &facts).into_iter().collect();
+    Ok(WrittenFile { warnings, ..WrittenFile::new(args.file.clone(), facts) })
+}
+
+/// Why the backup may be old, and how old.
+fn doubt(freshness: Freshness, facts: &BackupFacts) -> Option<String> {
+    let cause = match freshness {
+        Freshness::Synced => return None,
+        Freshness::Stale => "no leader has confirmed this server's data",
+        Freshness::Unknown => {
+            "this server doesn't ask its leader before a backup (it is Apache's, or Zebu up to 0.4.0)"
+        }
+    };
+    let lacking = match facts.modified_ms {
+        0 => "any write".into(),
+        time_ms => format!("the writes after {}, when its newest znode was written", outcome::local_time(time_ms)),
+    };
+    Some(format!("{cause}, so the backup may lack {lacking}"))
 }

@@ -12,13 +12,13 @@ use futures_core::Stream;
 use serde::Deserialize;
 use std::fs::File;
 use std::io::{self, Read as _};
-use std::path::Path;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::sync::{Notify, mpsc};
 use tokio::time::timeout;
+use zebu_server::store::snapshots::SnapshotFile;
 use zebu_server::support::files::FileError;
 use zebu_server::support::task;
 
@@ -111,8 +111,8 @@ pub async fn check(route: &AdminRoute, replace: bool) -> Result<(), UploadError>
 }
 
 /// Sends the backup, and waits until the ensemble serves it.
-pub async fn send(route: &AdminRoute, backup: &Path, replace: bool) -> Result<(), UploadError> {
-    let file = File::open(backup).map_err(FileError::new("can't open", backup))?;
+pub async fn send(route: &AdminRoute, backup: SnapshotFile, replace: bool) -> Result<(), UploadError> {
+    let file = backup.into_file()?;
     let consent = Arc::new(Notify::new());
     // The server limits its own wait for the ensemble.
     let client = AdminClient { route, patience: Duration::MAX };

@@ -35,6 +35,7 @@ use std::process::ExitCode;
 use std::time::Instant;
 use target::Target;
 use workload::Workload;
+use zebu_server::support::user_file;
 
 /// Benchmark Zebu or any other ZooKeeper server.
 #[derive(Debug, clap::Args)]
@@ -87,7 +88,7 @@ struct Common {
     #[arg(long, value_name = "N", value_parser = workload::at_least_one)]
     rounds: Option<usize>,
     /// Write the results as JSON to this file. With `-`, the JSON replaces the table on standard output.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE|-")]
     json: Option<PathBuf>,
     /// Znode below which the benchmark creates its znodes. If it exists and is not from a benchmark, its child zebu-bench is used.
     #[arg(long, value_name = "PATH", default_value = "/zebu-bench")]
@@ -240,7 +241,7 @@ fn measure(args: &Args) -> Result<(), BenchError> {
     if let Some(path) = &common.json {
         report.write_json(path)?;
     }
-    if common.json.as_deref() != Some(std::path::Path::new("-")) {
+    if !common.json.as_deref().is_some_and(user_file::is_dash) {
         say!("{}", report.table());
     }
     Ok(())

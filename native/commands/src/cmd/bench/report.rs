@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::path::Path;
 use zebu_protocol::rng::Rng;
+use zebu_server::support::user_file;
 
 /// Bootstrap samples for a confidence interval.
 const RESAMPLES: usize = 10_000;
@@ -205,7 +206,7 @@ impl Report {
     pub fn write_json(&self, path: &Path) -> Result<(), BenchError> {
         let failed = |source| BenchError::Report { path: path.into(), source };
         let text = serde_json::to_string_pretty(self).map_err(|error| failed(error.into()))?;
-        if path == Path::new("-") {
+        if user_file::is_dash(path) {
             say!("{text}");
             return Ok(());
         }

@@ -13,6 +13,7 @@ use zebu_server::store::kept;
 use zebu_server::store::kept::from_memory;
 use zebu_server::store::manifest;
 use zebu_server::support::files::{self, FileError};
+use zebu_server::support::user_file;
 
 /// A larger file is not taken for a configuration by its content.
 const MAX_CONFIG: u64 = 1 << 20;
@@ -219,7 +220,7 @@ pub fn require_access(config: &Path) -> Result<(), LocationError> {
 
 /// Whether `path` stands for the files of a server, where a single snapshot or log is accepted too.
 pub fn is_location(path: &Path) -> bool {
-    path.is_dir() || (path.is_file() && !has_name_of_data(path) && is_config(path))
+    !user_file::is_dash(path) && (path.is_dir() || (path.is_file() && !has_name_of_data(path) && is_config(path)))
 }
 
 fn has_name_of_data(file: &Path) -> bool {

@@ -147,9 +147,8 @@ fn verify(out: &mut dyn Write, paths: &[PathBuf], json: bool) -> Result<CheckSta
             status = CheckStatus::Problem;
         }
         let text = if json { facts_json(&facts).to_string() } else { text(&facts) };
-        if !bar.suspend(|| line(out, text))? {
-            break;
-        }
+        // The exit code is about all files, also if nobody reads the rest.
+        bar.suspend(|| line(out, text))?;
         bar.inc(1);
     }
     bar.finish_and_clear();

@@ -28,8 +28,8 @@ pub struct Args {
 enum Action {
     /// Print the sessions and znodes of a snapshot.
     Dump {
-        /// A snapshot file.
-        #[arg(value_name = "FILE")]
+        /// A snapshot file, or - for standard input.
+        #[arg(value_name = "FILE|-")]
         path: PathBuf,
         /// Print one JSON object per session or znode, without shortening znode data.
         #[arg(long)]
@@ -37,8 +37,8 @@ enum Action {
     },
     /// Verify the checksums of snapshots by reading each file to its end. The exit code is 1 if a snapshot is unusable.
     Verify {
-        /// Snapshot files, directories with snapshots, or a server's zoo.cfg.
-        #[arg(required = true, value_name = "FILE|DIR|ZOO_CFG")]
+        /// Snapshot files, directories with snapshots, or a server's zoo.cfg. - is standard input.
+        #[arg(required = true, value_name = "FILE|DIR|ZOO_CFG|-")]
         paths: Vec<PathBuf>,
         /// Print one JSON object per file.
         #[arg(long)]
@@ -46,11 +46,11 @@ enum Action {
     },
     /// Print the sessions and znodes that differ between two snapshots. The exit code is 1 if the snapshots differ.
     Diff {
-        /// The first snapshot.
-        #[arg(value_name = "FILE")]
+        /// The first snapshot, or - for standard input.
+        #[arg(value_name = "FILE|-")]
         one: PathBuf,
-        /// The second snapshot.
-        #[arg(value_name = "OTHER")]
+        /// The second snapshot, or - for standard input.
+        #[arg(value_name = "OTHER|-")]
         other: PathBuf,
         /// Print one JSON object per difference.
         #[arg(long)]
@@ -167,9 +167,8 @@ fn verify(out: &mut dyn Write, paths: &[PathBuf], json: bool) -> Result<CheckSta
             status = CheckStatus::Problem;
         }
         let text = if json { facts_json(&path, &facts).to_string() } else { text(&path, &facts) };
-        if !bar.suspend(|| line(out, text))? {
-            break;
-        }
+        // The exit code is about all files, also if nobody reads the rest.
+        bar.suspend(|| line(out, text))?;
         bar.inc(1);
     }
     bar.finish_and_clear();

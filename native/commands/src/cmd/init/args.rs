@@ -15,7 +15,7 @@ pub struct Args {
     pub(super) servers: Vec<String>,
     /// Take the members, settings and secrets from this join file, or with - from standard input. `zebu init` on server 1
     /// writes one for a new ensemble, and `zebu member add` for a running one.
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["secure", "ca", "new_session_secret", "session_secret_file"])]
+    #[arg(long, value_name = "FILE|-", conflicts_with_all = ["secure", "ca", "new_session_secret", "session_secret_file"])]
     pub(super) join: Option<PathBuf>,
     /// Id of this server: its position in --servers, starting at 1.
     #[arg(long, value_name = "N", requires = "ensemble")]

@@ -3,7 +3,7 @@
 use super::changer::{Changer, error_for, require_real_hosts};
 use super::error::MemberError;
 use super::former::FormerMembers;
-use super::join_output::{JoinOutput, STDOUT, default_path};
+use super::join_output::{JoinOutput, default_path};
 use super::name::{Address, InvalidAddress, Name};
 use super::new_line::{self, Wish};
 use super::next_steps::{Setup, is_in_default_dir, promotion};
@@ -14,7 +14,7 @@ use super::{hosts, standalone};
 use crate::client::route::{Route, Who};
 use crate::setup::join_file::JoinFile;
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::str::FromStr;
 use zebu_client::client::HostPort;
 use zebu_config_file::members::lines_of;
@@ -23,6 +23,7 @@ use zebu_live::members::{Change, Situation};
 use zebu_protocol::config::{Ensemble, MemberKind};
 use zebu_protocol::id::ServerId;
 use zebu_server::config_file::{MAX_ID, ServerLine, ZooCfg};
+use zebu_server::support::user_file;
 
 #[derive(Debug, clap::Args)]
 #[group(skip)]
@@ -40,7 +41,7 @@ pub struct Args {
     #[arg(long = "move")]
     may_move: bool,
     /// Where to write the join file, which has the ensemble's secrets; `-` is standard output. [default: HOST.join]
-    #[arg(short, long, value_name = "FILE")]
+    #[arg(short, long, value_name = "FILE|-")]
     output: Option<PathBuf>,
 }
 
@@ -106,7 +107,7 @@ struct Handover {
 
 impl Args {
     pub fn prints_join_file(&self) -> bool {
-        self.output.as_deref() == Some(Path::new(STDOUT))
+        self.output.as_deref().is_some_and(user_file::is_dash)
     }
 
     /// Whether the server just goes on with the files that it has.

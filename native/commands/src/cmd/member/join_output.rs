@@ -8,9 +8,7 @@ use std::path::{Path, PathBuf};
 use zebu_protocol::id::ServerId;
 use zebu_server::config_file::read_text;
 use zebu_server::support::files::folder_of;
-
-/// The value of `--output` for standard output.
-pub const STDOUT: &str = "-";
+use zebu_server::support::user_file;
 
 pub enum JoinOutput {
     Stdout,
@@ -20,7 +18,7 @@ pub enum JoinOutput {
 impl JoinOutput {
     /// Checks the place before anything is changed.
     pub fn check(path: PathBuf) -> Result<JoinOutput, MemberError> {
-        if path == Path::new(STDOUT) {
+        if user_file::is_dash(&path) {
             return if io::stdout().is_terminal() { Err(MemberError::Terminal) } else { Ok(JoinOutput::Stdout) };
         }
         if !is_replaceable(&path) {

@@ -10,8 +10,8 @@ use crate::context::{OwnerRequest, ServerContext};
 use crate::metrics::process::resident_bytes;
 use crate::platform::file::free_space;
 use crate::space::log_reserve;
-use crate::store::backup::{Backup, unpacked_size};
-use crate::store::snapshots::{self, Unusable};
+use crate::store::backup::Backup;
+use crate::store::snapshots::{self, SnapshotFile, Unusable};
 use crate::store::thread::request::{RestoreRefusal, StagedBackup, StoreRequest, is_empty, restored_zxid};
 use crate::support::files::{self, FileError};
 use crate::support::memory_limit::usable_memory;
@@ -223,7 +223,7 @@ impl Restores {
         // The client decides how long the upload takes, and an ACL may have changed meanwhile.
         attempt.check_blocking()?;
         self.restore(&backup, unpacked_bytes, overwrite)?;
-        Ok(backup.zxid)
+        Ok(backup.facts.zxid)
     }
 
     fn remove_temporary_files(&self) {
@@ -254,8 +254,9 @@ impl Restores {
         }
 
         let max_unpacked = size.saturating_mul(MAX_UNPACKED_RATIO).max(ALWAYS_UNPACKED_BYTES).min(max_bytes);
-        let unpacked = unpacked_size(&path, max_unpacked)?.ok_or(RestoreError::UnpacksTooLarge(max_unpacked))?;
-        Ok((Backup::open(&path)?, unpacked))
+        let file = SnapshotFile::given(&path, &self.dir)?;
+        let unpacked = file.unpacked_size(max_unpacked)?.ok_or(RestoreError::UnpacksTooLarge(max_unpacked))?;
+        Ok((Backup::check(file)?, unpacked))
     }
 
     fn restore(&self, backup: &Backup, unpacked_bytes: u64, overwrite: bool) -> Result<(), RestoreError> {
@@ -265,19 +266,19 @@ impl Restores {
         if serving.leader != context.cfg.id {
             // Scripts for Apache's server send the backup to every server. If this server already has the backup's
             // data, the request succeeds without any change.
-            return if digest == backup.digest { Ok(()) } else { Err(RestoreError::NotLeader(serving.leader)) };
+            return if digest == backup.facts.digest { Ok(()) } else { Err(RestoreError::NotLeader(serving.leader)) };
         }
 
         // The owner thread checks this again. Checking it here saves the memory for a second tree.
         if !is_empty && !overwrite {
             return Err(RestoreRefusal::NotEmpty.into());
         }
-        if backup.zxid.epoch().0 - serving.epoch.0 > MAX_EPOCH_STEP {
-            return Err(RestoreError::FarAhead(backup.zxid.epoch()));
+        if backup.facts.zxid.epoch().0 - serving.epoch.0 > MAX_EPOCH_STEP {
+            return Err(RestoreError::FarAhead(backup.facts.zxid.epoch()));
         }
-        require_memory(backup.memory(unpacked_bytes))?;
+        require_memory(backup.facts.memory(unpacked_bytes))?;
 
-        info!("AdminServer: replacing all data with a backup: {backup}");
+        info!("AdminServer: replacing all data with a backup: {}", backup.facts);
         let zxid = restored_zxid(serving.epoch);
         let staged = Box::new(self.stage(backup, zxid, overwrite)?);
 
@@ -299,7 +300,13 @@ impl Restores {
         }
         let file = self.dir.join(STAGED);
         snapshots::write_as(&file, &tree, Compression::None, log_reserve(&self.dir))?;
-        Ok(StagedBackup { tree, file, accepted: backup.accepted_epoch(), config_version: members.version(), overwrite })
+        Ok(StagedBackup {
+            tree,
+            file,
+            accepted: backup.facts.accepted_epoch(),
+            config_version: members.version(),
+            overwrite,
+        })
     }
 
     /// Waits until the server serves clients again, in the next epoch. If the leader of that epoch had other data, its

@@ -29,6 +29,10 @@ use zebu_protocol::id::Zxid;
 /// How many pieces of about 64 KiB are buffered for a slow reader.
 const MAX_BUFFERED_PIECES: usize = 16;
 
+/// The error if no leader has answered the sync before a snapshot.
+const NOT_SYNCED: &str = "no leader has confirmed that this server's data is up to date; ask another server, or \
+                              accept old data with allowStale=true";
+
 /// Takes snapshots, with a minimum interval.
 #[derive(Debug)]
 pub struct Snapshots {
@@ -58,6 +62,13 @@ impl Snapshots {
         let Ok(streaming) = query.get("streaming").map_or(Ok(true), |text| text.to_ascii_lowercase().parse()) else {
             return failure(command, StatusCode::BAD_REQUEST, "the streaming parameter must be true or false");
         };
+
+        // A server that is cut off goes on serving for `syncLimit`, and a slow one may be far behind.
+        let may_be_stale = may_be_stale(context, query);
+        let is_synced = context.sync_with_leader().await;
+        if !is_synced && !may_be_stale {
+            return failure(command, StatusCode::SERVICE_UNAVAILABLE, NOT_SYNCED);
+        }
         if let Err(seconds) = self.admit() {
             context.metrics.counters.snapshot_rate_limited_count.fetch_add(1, Relaxed);
             let what = format!(
@@ -66,15 +77,20 @@ impl Snapshots {
             return failure(command, StatusCode::TOO_MANY_REQUESTS, &what);
         }
 
-        let taken = if streaming {
-            download(attempt, may_be_stale(context, query)).await
-        } else {
-            write_on_server(context, command).await
-        };
-        taken.unwrap_or_else(|error| {
-            context.metrics.counters.snapshot_error_count.fetch_add(1, Relaxed);
-            failure(command, StatusCode::INTERNAL_SERVER_ERROR, &format!("can't make the snapshot: {error}"))
-        })
+        let taken =
+            if streaming { download(attempt, may_be_stale).await } else { write_on_server(context, command).await };
+        match taken {
+            Ok(mut response) => {
+                response
+                    .headers_mut()
+                    .insert("synced", HeaderValue::from_static(if is_synced { "true" } else { "false" }));
+                response
+            }
+            Err(error) => {
+                context.metrics.counters.snapshot_error_count.fetch_add(1, Relaxed);
+                failure(command, StatusCode::INTERNAL_SERVER_ERROR, &format!("can't make the snapshot: {error}"))
+            }
+        }
     }
 
     /// Counts a snapshot, or returns the seconds until the next one is allowed.

@@ -4,9 +4,10 @@ use super::{FileId, SyncExt as _};
 use std::ffi::OsStr;
 use std::fs::{DirBuilder, File, Metadata, OpenOptions, Permissions};
 use std::io;
+use std::os::fd::AsFd;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::{
-    DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _, fchown, lchown,
+    DirBuilderExt as _, FileTypeExt as _, MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _, fchown, lchown,
 };
 use std::path::Path;
 
@@ -30,6 +31,16 @@ pub fn sync_dir(dir: &Path) -> io::Result<()> {
 /// Opens an existing file so that it can be synced.
 pub fn open_to_sync(path: &Path) -> io::Result<File> {
     File::open(path)
+}
+
+/// Standard input or output as a file of its own, without the buffer of `std`.
+pub fn duplicate(stream: &impl AsFd) -> io::Result<File> {
+    Ok(stream.as_fd().try_clone_to_owned()?.into())
+}
+
+/// Whether this is a named pipe, such as the one that a shell makes for `>(gzip)`.
+pub fn is_pipe(found: &Metadata) -> bool {
+    found.file_type().is_fifo()
 }
 
 /// Options that give a new file these permissions.

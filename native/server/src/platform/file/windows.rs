@@ -4,6 +4,7 @@ use super::FileId;
 use std::fs::{self, File, Metadata, OpenOptions};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::os::windows::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _};
+use std::os::windows::io::AsHandle;
 use std::path::Path;
 use std::time::{Duration, Instant};
 use winapi_util::file::information;
@@ -15,6 +16,16 @@ pub const HAS_HOLES: bool = false;
 
 /// How long another program may delay a rename.
 const RENAME_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Standard input or output as a file of its own, without the buffer of `std`.
+pub fn duplicate(stream: &impl AsHandle) -> io::Result<File> {
+    Ok(stream.as_handle().try_clone_to_owned()?.into())
+}
+
+/// Whether this is a named pipe. Shells on Windows make none.
+pub fn is_pipe(_: &Metadata) -> bool {
+    false
+}
 
 /// Reads and writes at an offset. Unlike on Unix, this moves the file's cursor, so threads must not share the file.
 pub trait FileExt {

@@ -2,16 +2,10 @@
 
 pub mod past_state;
 
-use crate::store::inspect::kind_of_snapshot;
-use crate::store::snapshots::compression::decompress;
-use crate::store::snapshots::{SnapshotFile, Unusable};
-use crate::support::files::{FileError, ReadAhead};
+use crate::store::snapshots::{Parts, SnapshotFile, Unusable};
 use bytes::Bytes;
 use std::collections::HashSet;
 use std::fmt;
-use std::fs::File;
-use std::io::{self, BufReader, Read as _};
-use std::path::Path;
 use zebu_protocol::disk::snapshot::SnapshotPart;
 use zebu_protocol::id::{Epoch, Zxid};
 use zebu_protocol::space::DataSize;
@@ -31,21 +25,6 @@ const ZNODE_BYTES: u64 = 76;
 const ACL_COPIES: u64 = 2;
 const ACL_OVERHEAD: u64 = 128;
 
-/// The size of the file without compression, or `None` if that is more than `most` bytes. Nothing is kept in memory.
-///
-/// # Errors
-/// It can't be read or unpacked.
-pub fn unpacked_size(path: &Path, most: u64) -> Result<Option<u64>, Unusable> {
-    let (_, compression) = kind_of_snapshot(path)?;
-    let file = File::open(path).map_err(FileError::new("can't open", path))?;
-    let mut unpacked = decompress(BufReader::new(file), compression).take(most.saturating_add(1));
-    match io::copy(&mut unpacked, &mut io::sink()) {
-        Ok(size) => Ok((size <= most).then_some(size)),
-        Err(error) if error.raw_os_error().is_some() => Err(FileError::new("can't read", path)(error).into()),
-        Err(error) => Err(Unusable::Wrong(error.to_string())),
-    }
-}
-
 /// Whether a backup is the state at one zxid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -61,9 +40,39 @@ pub enum Consistency {
 /// A backup that was read completely and has valid checksums.
 #[derive(Debug)]
 pub struct Backup {
-    file: SnapshotFile,
+    /// Its file.
+    pub file: SnapshotFile,
+    /// What it contains.
+    pub facts: BackupFacts,
+}
+
+impl Backup {
+    /// Checks a file without keeping its znodes in memory.
+    ///
+    /// # Errors
+    /// It can't be read, or can't be used without a log.
+    pub fn check(file: SnapshotFile) -> Result<Backup, Unusable> {
+        let facts = BackupFacts::gather(file.parts()?)?;
+        Ok(Backup { file, facts })
+    }
+
+    /// Loads the tree as the state at `zxid`. The members of the old ensemble are removed from it: with reconfiguration,
+    /// a server would take them over and connect to that ensemble.
+    ///
+    /// # Errors
+    /// The file can't be read again, or its znodes don't form a tree.
+    pub fn load(&self, zxid: Zxid) -> Result<Tree, Unusable> {
+        let (mut tree, _) = self.file.tree(Some(zxid))?;
+        tree.install_config(Bytes::new(), 0, 0);
+        Ok(tree)
+    }
+}
+
+/// What a backup contains.
+#[derive(Clone, Debug)]
+pub struct BackupFacts {
     /// The latest `mtime` of its znodes; 0 if none was ever written.
-    modified_ms: i64,
+    pub modified_ms: i64,
     /// The size of its znodes without compression, and the number of its ACLs.
     znode_bytes: u64,
     acls: u64,
@@ -79,18 +88,15 @@ pub struct Backup {
     pub consistency: Consistency,
 }
 
-impl Backup {
-    /// Checks a file without keeping its znodes in memory.
+impl BackupFacts {
+    /// Reads a backup to its end, without keeping its znodes in memory.
     ///
     /// # Errors
     /// It can't be read, or can't be used without a log.
-    pub fn open(path: &Path) -> Result<Backup, Unusable> {
-        let (_, compression) = kind_of_snapshot(path)?;
-        let file = SnapshotFile::open(path, compression, ReadAhead::Off)?;
+    pub fn gather(mut parts: Parts<'_>) -> Result<BackupFacts, Unusable> {
         let (mut zxid, mut sum, mut znodes, mut sessions) = (Zxid::ZERO, digest::Sum::default(), 0, 0);
         let (mut modified_ms, mut znode_bytes) = (0_i64, 0);
         let mut acl_keys = HashSet::from([acl::OPEN]);
-        let mut parts = file.parts()?;
         let end = loop {
             match parts.next_part()? {
                 SnapshotPart::Lists { sessions: list, acls } => {
@@ -116,7 +122,6 @@ impl Backup {
                 SnapshotPart::End(end) => break end,
             }
         };
-        drop(parts);
         let zxid = [end.last_zxid, end.digest.map(|stored| stored.zxid)].into_iter().flatten().fold(zxid, Zxid::max);
         if znodes == 0 {
             return Err(SnapshotError::NoRoot.into());
@@ -132,7 +137,7 @@ impl Backup {
             Some(_) | None => Consistency::Unknown,
         };
         let acls = acl_keys.len() as u64;
-        Ok(Backup { file, modified_ms, znode_bytes, acls, zxid, digest: sum.utf8(), znodes, sessions, consistency })
+        Ok(BackupFacts { modified_ms, znode_bytes, acls, zxid, digest: sum.utf8(), znodes, sessions, consistency })
     }
 
     /// About the memory that its tree needs. `size` is that of the file without compression.
@@ -152,20 +157,9 @@ impl Backup {
         let minutes = if self.modified_ms == 0 { 0 } else { now_ms.saturating_sub(self.modified_ms) / 60_000 };
         Epoch((self.accepted_epoch().0 + minutes.clamp(0, MAX_AGE_EPOCHS)).min(Epoch::LAST.0 - SKIPPED_EPOCHS))
     }
-
-    /// Loads the tree as the state at `zxid`. The members of the old ensemble are removed from it: with reconfiguration,
-    /// a server would take them over and connect to that ensemble.
-    ///
-    /// # Errors
-    /// The file can't be read again, or its znodes don't form a tree.
-    pub fn load(&self, zxid: Zxid) -> Result<Tree, Unusable> {
-        let (mut tree, _) = self.file.tree(Some(zxid))?;
-        tree.install_config(Bytes::new(), 0, 0);
-        Ok(tree)
-    }
 }
 
-impl fmt::Display for Backup {
+impl fmt::Display for BackupFacts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let check = match self.consistency {
             Consistency::Exact => "digest matches",
@@ -182,10 +176,8 @@ mod tests {
     use zebu_protocol::disk::body::{NodeSink as _, StatPersisted};
     use zebu_protocol::disk::snapshot::{SnapshotDigest, SnapshotWriter};
 
-    fn open(bytes: &[u8]) -> Result<Backup, Unusable> {
-        let file = tempfile::NamedTempFile::new().expect("a file");
-        std::fs::write(&file, bytes).expect("written");
-        Backup::open(file.path())
+    fn open(bytes: &[u8]) -> Result<BackupFacts, Unusable> {
+        BackupFacts::gather(Parts::of_stream(bytes, "backup".as_ref())?)
     }
 
     #[test]

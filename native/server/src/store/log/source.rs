@@ -22,6 +22,12 @@ impl FileSource {
     /// # Errors
     /// It can't be opened.
     pub fn open(path: &Path, read_ahead: ReadAhead) -> Result<FileSource, FileError> {
+        // A pipe has no length, so it would look like a log without transactions.
+        if path.metadata().is_ok_and(|found| !found.is_file()) {
+            let why = io::Error::other("a log must be a regular file; save it in one first");
+            return Err(FileError::new("can't open", path)(why));
+        }
+
         let opened = files::open(path, read_ahead).map(io::BufReader::into_inner).and_then(|file| {
             let length = usize::try_from(file.metadata()?.len()).map_err(io::Error::other)?;
             Ok(FileSource { file, path: path.into(), length })

@@ -2,6 +2,7 @@
 
 mod checksum;
 pub mod compression;
+mod given;
 pub(crate) mod received;
 
 use crate::metrics::report::Report;
@@ -170,12 +171,29 @@ impl SnapshotFile {
     fn parts_of(&self, reader: SnapshotReader) -> Result<Parts<'_>, FileError> {
         let mut file = &self.file;
         file.rewind().map_err(FileError::new("can't read", &self.path))?;
-        let file = BufReader::with_capacity(AT_ONCE, file);
-        let input: Box<dyn Read + Send + '_> = match self.compression {
-            Compression::None => Box::new(file),
-            Compression::Gzip | Compression::Snappy => Box::new(decompress(file, self.compression).take(MAX_UNPACKED)),
-        };
-        Ok(Parts { input, reader, piece: vec![0; AT_ONCE], path: &self.path })
+        Ok(Parts::new(file, self.compression, reader, &self.path))
+    }
+
+    /// Its size without compression, or `None` if that is more than `most` bytes. Nothing is kept in memory.
+    ///
+    /// # Errors
+    /// It can't be read or unpacked.
+    pub fn unpacked_size(&self, most: u64) -> Result<Option<u64>, Unusable> {
+        let mut unpacked = self.parts()?.input.take(most.saturating_add(1));
+        match io::copy(&mut unpacked, &mut io::sink()) {
+            Ok(size) => Ok((size <= most).then_some(size)),
+            Err(error) if error.raw_os_error().is_some() => Err(FileError::new("can't read", &self.path)(error).into()),
+            Err(error) => Err(Unusable::Wrong(error.to_string())),
+        }
+    }
+
+    /// The bytes of the file, from its start.
+    ///
+    /// # Errors
+    /// The file can't be read.
+    pub fn into_file(mut self) -> Result<File, FileError> {
+        self.file.rewind().map_err(FileError::new("can't read", &self.path))?;
+        Ok(self.file)
     }
 
     /// The tree in the snapshot, and what follows it in the file. `zxid` comes from the file's name, if known.
@@ -227,7 +245,21 @@ pub struct Parts<'a> {
     path: &'a Path,
 }
 
-impl Parts<'_> {
+impl<'a> Parts<'a> {
+    fn new(
+        input: impl Read + Send + 'a,
+        compression: Compression,
+        reader: SnapshotReader,
+        path: &'a Path,
+    ) -> Parts<'a> {
+        let input = BufReader::with_capacity(AT_ONCE, input);
+        let input: Box<dyn Read + Send + 'a> = match compression {
+            Compression::None => Box::new(input),
+            Compression::Gzip | Compression::Snappy => Box::new(decompress(input, compression).take(MAX_UNPACKED)),
+        };
+        Parts { input, reader, piece: vec![0; AT_ONCE], path }
+    }
+
     /// The next part; the last one is [`SnapshotPart::End`].
     ///
     /// # Errors
