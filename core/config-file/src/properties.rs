@@ -35,10 +35,13 @@ impl Entry {
     }
 }
 
+/// The most entries of a file. An ensemble of 255 servers with groups and weights has fewer than 1,000.
+const MAX_ENTRIES: usize = 10_000;
+
 /// Parses all entries, in the order of the file. Keys can occur more than once.
 ///
 /// # Errors
-/// An entry is not valid text, or a `\u` escape lacks its four hexadecimal digits.
+/// An entry is not valid text, or a `\u` escape lacks its four hexadecimal digits, or there are too many entries.
 pub fn parse(file: &Path, bytes: &[u8]) -> Result<Vec<Entry>, ConfigError> {
     let text = text::decode(bytes);
     let mut entries = Vec::new();
@@ -47,6 +50,11 @@ pub fn parse(file: &Path, bytes: &[u8]) -> Result<Vec<Entry>, ConfigError> {
         let first = first.trim_start();
         if first.is_empty() || first.starts_with(['#', '!']) {
             continue;
+        }
+
+        if entries.len() == MAX_ENTRIES {
+            let what = format!("more than {MAX_ENTRIES} settings, which is the limit; check that it is the right file");
+            return Err(ConfigError::Syntax { file: file.into(), line: index + 1, what });
         }
 
         let mut logical = first.to_string();

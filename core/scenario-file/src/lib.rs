@@ -6,6 +6,7 @@ mod edition;
 pub mod experiment;
 pub mod import;
 mod json;
+mod limits;
 mod names;
 mod outline;
 mod phrase;
@@ -81,6 +82,7 @@ pub fn read_checked(
         step.predict.take_if(|question| question.right_choice().is_none());
     }
     check(&file)?;
+    limits::check(&file.run, text)?;
 
     if !names_edition {
         let edition = if edition::is_recorded(&file) {

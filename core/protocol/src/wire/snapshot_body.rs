@@ -463,11 +463,14 @@ fn int(buf: &[u8], at: usize) -> Option<i32> {
     Some(i32::from_be_bytes(*bytes))
 }
 
+/// The most sessions, ACLs, and entries of one ACL. A damaged count must not make a reader fill its memory.
+const MAX_COUNT: u32 = 50_000_000;
+
 fn count(buf: &[u8], at: usize, what: &'static str) -> Result<Option<u32>, DecodeError> {
     let Some(count) = int(buf, at) else { return Ok(None) };
     match u32::try_from(count) {
-        Ok(count) => Ok(Some(count)),
-        Err(_) => Err(DecodeError::new(what, at, Fault::Count { count, most: i32::MAX as usize })),
+        Ok(count) if count <= MAX_COUNT => Ok(Some(count)),
+        _ => Err(DecodeError::new(what, at, Fault::Count { count, most: widen(MAX_COUNT) })),
     }
 }
 

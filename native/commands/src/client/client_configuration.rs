@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use zebu_protocol::config::Secret;
 use zebu_server::config_file::{ConfigError, Store, parse_properties};
+use zebu_server::support::user_file::SizeLimit;
 use zebu_server::tls::ClientTlsCfg;
 
 /// Why the file can't be used.
@@ -65,7 +66,7 @@ impl Properties {
 }
 
 fn bytes_of(file: &Path) -> Result<Vec<u8>, ConfigError> {
-    std::fs::read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })
+    SizeLimit::SETTINGS.read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })
 }
 
 /// Reads the file. Prints a warning for each key without an effect.

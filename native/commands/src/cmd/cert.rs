@@ -13,6 +13,7 @@ use std::process::ExitCode;
 use zebu_server::config_file::{ConfigError, JavaArgs, Store, TlsCfg, ZooCfg};
 use zebu_server::platform::usage;
 use zebu_server::support::files::{FileError, folder_of, is_same, remove, rename};
+use zebu_server::support::user_file::SizeLimit;
 use zebu_server::tls::{Authority, Holder, Summary, TlsError, inspect};
 
 /// X.509 allows no longer common name.
@@ -279,13 +280,13 @@ fn host_names(cfg: &ZooCfg, key_store: &Path) -> Vec<String> {
 fn issue(cfg: &ZooCfg, name: &str, dir: &Path, days: u16, overwrite: bool) -> Result<(), CertError> {
     let authority = authority(cfg, "Get the client's certificate from your authority")?;
     let source = folder_of(&cfg.file).join(names::AUTHORITY);
-    let trusted = fs::read(&source).map_err(FileError::new("can't read", &source))?;
+    let trusted = SizeLimit::CERTIFICATES.read(&source).map_err(FileError::new("can't read", &source))?;
 
     let (file, ca) = (dir.join(format!("{name}.pem")), dir.join(names::AUTHORITY));
     if is_same(&file, &folder_of(&cfg.file).join(names::KEY_STORE)) {
         return Err(CertError::ServersOwn(file));
     }
-    let has_ca = fs::read(&ca).is_ok_and(|present| present == trusted);
+    let has_ca = SizeLimit::CERTIFICATES.read(&ca).is_ok_and(|present| present == trusted);
     if !overwrite && file.exists() {
         return Err(CertError::Exists(file));
     }

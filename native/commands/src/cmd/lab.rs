@@ -23,6 +23,7 @@ use zebu_client::client::HostPort;
 use zebu_server::platform::socket::check_free;
 use zebu_server::stream::Filter;
 use zebu_server::support::entropy;
+use zebu_server::support::user_file::SizeLimit;
 use zebu_stream::Decoder;
 
 /// Arguments of `zebu lab`.
@@ -242,10 +243,10 @@ fn read_file(path: &Path) -> Result<Vec<u8>, Box<dyn Error>> {
     const OTHER: &str =
         "this is not a file saved by the lab; use --recording for a recording, or --data for a data directory";
     let metadata = path.metadata()?;
-    if !metadata.is_file() || metadata.len() > Decoder::MAX_RECORD as u64 {
+    if !metadata.is_file() {
         return Err(OTHER.into());
     }
-    let bytes = std::fs::read(path)?;
+    let bytes = SizeLimit::LAB_FILE.read(path)?;
     let json = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes).trim_ascii_start();
     if json.starts_with(b"{") {
         return Ok(json.to_vec());

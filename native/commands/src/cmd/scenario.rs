@@ -1,9 +1,9 @@
 //! `zebu scenario`: runs scenarios and checks their expected outcome.
 
-use std::fs;
 use std::path::Path;
 use std::process::ExitCode;
 use zebu_scenario_file::saved_run::Script;
+use zebu_server::support::user_file::{self, SizeLimit};
 
 use crate::Build;
 use crate::lab::link;
@@ -22,8 +22,8 @@ pub struct Args {
 enum Action {
     /// Run a scenario and check its expected outcome.
     Run {
-        /// A scenario file, or the name of a bundled scenario.
-        #[arg(value_name = "FILE|NAME")]
+        /// A scenario file, the name of a bundled scenario, or - for standard input.
+        #[arg(value_name = "FILE|NAME|-")]
         which: String,
         /// Print all events, one per line.
         #[arg(long)]
@@ -56,12 +56,13 @@ fn bundled(name: &str, build: Build) -> Option<&'static str> {
 }
 
 fn read(which: &str, build: Build) -> Result<ScenarioFile, String> {
-    let bundled = bundled(which, build);
+    let (bundled, path) = (bundled(which, build), Path::new(which));
     let read = if bundled.is_some() { zebu_scenario_file::read_bundled } else { zebu_scenario_file::read };
     let bytes = if let Some(bundled) = bundled {
         bundled.into()
-    } else if Path::new(which).exists() {
-        fs::read(which).map_err(|e| format!("can't read {which}: {e}"))?
+    } else if user_file::is_dash(path) || path.exists() {
+        let content = user_file::open(path).and_then(|file| SizeLimit::SCENARIO.read_open(file));
+        content.map_err(|e| format!("can't read {which}: {e}"))?
     } else {
         return Err(format!(
             "there is no file and no bundled scenario named {which}; the bundled scenarios are: {}",

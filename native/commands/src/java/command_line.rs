@@ -3,11 +3,11 @@
 use super::words::{self, Syntax};
 use std::collections::{BTreeMap, VecDeque};
 use std::ffi::OsString;
-use std::fs;
 use std::path::{Path, PathBuf};
 use zebu_config_file::origin::Origin;
 use zebu_server::config_file::{self, ConfigError, JavaSettings, Review, ZooCfg};
 use zebu_server::support::files;
+use zebu_server::support::user_file::SizeLimit;
 
 /// Java's options before the class path.
 const CLASS_PATH: [&str; 3] = ["-cp", "-classpath", "--class-path"];
@@ -160,7 +160,10 @@ impl ServerCommand {
     /// The arguments are wrong, or the file can't be read or has a syntax error.
     pub fn review(&self) -> Result<Review<ZooCfg>, ConfigError> {
         let (file, content) = match self.file() {
-            Some(file) => (file, fs::read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })?),
+            Some(file) => (
+                file,
+                SizeLimit::SETTINGS.read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })?,
+            ),
             None => (Path::new("the server's arguments"), self.arguments_as_lines()?.into_bytes()),
         };
         let review = ZooCfg::review_bytes(file, &content, self.java_settings())?;

@@ -7,7 +7,6 @@ use base64ct::{Base64, Encoding as _};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::BTreeMap;
-use std::fs;
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use zebu_config_file::members::PREFIXES;
@@ -15,6 +14,7 @@ use zebu_protocol::config::Ensemble;
 use zebu_protocol::id::ServerId;
 use zebu_server::config_file::{ConfigError, ConfigText, ServerLine, ZooCfg, jaas_path};
 use zebu_server::support::files::{FileError, folder_of};
+use zebu_server::support::user_file::SizeLimit;
 
 /// The version of the format.
 const VERSION: u32 = 1;
@@ -238,7 +238,7 @@ impl JoinFile {
 }
 
 fn read(file: &Path) -> Result<Vec<u8>, FileError> {
-    fs::read(file).map_err(FileError::new("can't read", file))
+    SizeLimit::CERTIFICATES.read(file).map_err(FileError::new("can't read", file))
 }
 
 fn is_key_store(key: &str) -> bool {

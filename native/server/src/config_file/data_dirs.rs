@@ -5,7 +5,7 @@ use super::keys::Keys;
 use super::parse;
 use super::properties::{self, Entry};
 use super::storage::{self, RecoveryCfg};
-use std::fs;
+use crate::support::user_file::SizeLimit;
 use std::path::{Path, PathBuf};
 
 /// Where a server has its files, and how many it keeps.
@@ -45,6 +45,6 @@ impl RecoveryCfg {
 }
 
 fn entries(file: &Path) -> Result<Vec<Entry>, ConfigError> {
-    let bytes = fs::read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })?;
+    let bytes = SizeLimit::SETTINGS.read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })?;
     properties::parse(file, &bytes)
 }

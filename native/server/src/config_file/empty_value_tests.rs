@@ -4,6 +4,7 @@ use super::apache_keys::{LENIENT_SWITCHES, UNREAD};
 use super::switch_tests::{findings_about, keys_of_the_parser};
 use super::*;
 use std::collections::BTreeSet;
+use std::fs;
 
 const ALONE: &str = "dataDir=/tmp/zebu-config-test\nclientPort=2181\n";
 

@@ -8,8 +8,8 @@ use super::observation::{self, Admin};
 use super::settings::{self, State};
 use super::tls::{self, Store};
 use super::{membership, parse, properties, security, text};
+use crate::support::user_file::SizeLimit;
 use std::collections::BTreeMap;
-use std::fs;
 use std::net::UdpSocket;
 use std::path::{Path, PathBuf};
 use tracing::debug;
@@ -160,7 +160,7 @@ impl Stores {
 
 /// The lines of `file`, and the Java properties in the scripts beside it.
 fn entries(file: &Path) -> Result<Vec<properties::Entry>, ConfigError> {
-    let bytes = fs::read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })?;
+    let bytes = SizeLimit::SETTINGS.read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })?;
     let lines = properties::parse(file, &bytes)?;
     let java = JavaSettings::read(file, &JavaArgs::default(), java::environment()).unwrap_or_else(|error| {
         // The scripts often hold passwords, and rarely a port.

@@ -2,7 +2,7 @@
 
 use super::edit::ConfigText;
 use crate::support::files::{self, FileError};
-use std::fs;
+use crate::support::user_file::SizeLimit;
 use std::path::{Path, PathBuf};
 
 const KEY: &str = "dataLogDir";
@@ -32,6 +32,6 @@ pub(crate) fn set(zoo_cfg: &Path, dir: Option<&Path>) -> Result<(), FileError> {
 /// A link stays a link: the file to which it leads is replaced.
 fn read(zoo_cfg: &Path) -> Result<(PathBuf, Vec<u8>), FileError> {
     let file = zoo_cfg.canonicalize().map_err(FileError::new("can't find", zoo_cfg))?;
-    let content = fs::read(&file).map_err(FileError::new("can't read", &file))?;
+    let content = SizeLimit::SETTINGS.read(&file).map_err(FileError::new("can't read", &file))?;
     Ok((file, content))
 }

@@ -6,6 +6,7 @@ use super::apache_keys::{UNREAD, meaning_of_other_words};
 use super::switch_tests::keys_of_the_parser;
 use super::*;
 use std::collections::BTreeSet;
+use std::fs;
 use std::path::PathBuf;
 use zebu_config_file::members::PREFIXES;
 

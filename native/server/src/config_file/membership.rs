@@ -8,9 +8,9 @@ use super::keys::{Keys, one_host};
 use super::members::ServerLine;
 use super::{join_file, properties, text};
 use crate::support::files::{self, FileError};
+use crate::support::user_file::SizeLimit;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::fs;
 use std::path::{Path, PathBuf};
 use tracing::{info, warn};
 use zebu_config_file::dynamic::{self, with_sum};
@@ -123,7 +123,7 @@ impl MembershipFiles {
         // An existing file of this version is compared, not trusted: it may have 0.0.0.0 for a host whose name is known
         // by now.
         let content = with_sum(&committed.lines());
-        let is_stored = fs::read(&dynamic).is_ok_and(|stored| stored == content.as_bytes());
+        let is_stored = SizeLimit::SETTINGS.read(&dynamic).is_ok_and(|stored| stored == content.as_bytes());
         if !is_stored {
             files::write_whole_like(&dynamic, &self.zoo_cfg, content.as_bytes())?;
             on_progress();
@@ -139,14 +139,14 @@ impl MembershipFiles {
 
     /// Whether `zoo.cfg` can be replaced. To find out, this really replaces the file, with the same content.
     pub(crate) fn are_writable(&self) -> bool {
-        fs::read(&self.zoo_cfg).is_ok_and(|content| files::write_whole(&self.zoo_cfg, &content).is_ok())
+        SizeLimit::SETTINGS.read(&self.zoo_cfg).is_ok_and(|content| files::write_whole(&self.zoo_cfg, &content).is_ok())
     }
 
     /// Puts the name of the dynamic file into `zoo.cfg` and removes what is now in that file. Keeps everything else. Returns
     /// whether `zoo.cfg` has changed.
     fn update_zoo_cfg(&self, dynamic: &Path, members: &Ensemble, on_progress: &dyn Fn()) -> Result<bool, FileError> {
         // Bytes, so that comments in a legacy encoding stay as they are.
-        let original = fs::read(&self.zoo_cfg).map_err(FileError::new("can't read", &self.zoo_cfg))?;
+        let original = SizeLimit::SETTINGS.read(&self.zoo_cfg).map_err(FileError::new("can't read", &self.zoo_cfg))?;
         let text = normalize(&original);
         let own = members.member(self.id).and_then(ServerLine::of);
 
@@ -243,6 +243,7 @@ fn replace_wildcards(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::fs;
 
     #[test]
     fn a_leader_that_lists_itself_as_a_wildcard_keeps_its_host() {

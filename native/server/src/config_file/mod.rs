@@ -82,7 +82,7 @@ pub use way_back::way_back;
 pub use zebu_config_file::properties;
 pub use zoo_cfg::ZooCfg;
 
-use std::fs;
+use crate::support::user_file::SizeLimit;
 use std::path::{Path, PathBuf};
 use zebu_config_file::{error, mistakes, origin, timeouts, usage};
 
@@ -98,7 +98,8 @@ impl ZooCfg {
     /// `zoo.cfg` or a script can't be read, or has a syntax error. All other errors are in the review.
     pub fn review(path: &Path, args: &JavaArgs) -> Result<Review<ZooCfg>, ConfigError> {
         let file = file_at(path);
-        let bytes = fs::read(&file).map_err(|error| ConfigError::Unreadable { file: file.clone(), error })?;
+        let bytes =
+            SizeLimit::SETTINGS.read(&file).map_err(|error| ConfigError::Unreadable { file: file.clone(), error })?;
         ZooCfg::review_bytes(&file, &bytes, JavaSettings::read(&file, args, java::environment())?)
     }
 
@@ -114,7 +115,8 @@ impl ZooCfg {
 
     /// Reads `file` without Java settings. All warnings are in the remarks.
     pub fn load(file: &Path) -> Result<ZooCfg, ConfigError> {
-        let bytes = fs::read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })?;
+        let bytes =
+            SizeLimit::SETTINGS.read(file).map_err(|error| ConfigError::Unreadable { file: file.into(), error })?;
         ZooCfg::from_bytes(file, &bytes)
     }
 

@@ -2,6 +2,7 @@
 
 use super::java::JavaSettings;
 use super::*;
+use std::fs;
 use std::time::Duration;
 
 const ALONE: &str = "dataDir=/tmp/zebu-config-test\nclientPort=2181\n";

@@ -3,6 +3,7 @@
 use super::parse::ONLY;
 use super::*;
 use std::collections::BTreeSet;
+use std::fs;
 use std::time::Duration;
 use zebu_protocol::disk::names::Compression;
 use zebu_protocol::id::ServerId;

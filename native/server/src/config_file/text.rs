@@ -1,5 +1,6 @@
 //! Reads text files as editors save them.
 
+use crate::support::user_file::SizeLimit;
 use std::io;
 use std::path::Path;
 use zebu_config_file::text::decode;
@@ -9,5 +10,5 @@ use zebu_config_file::text::decode;
 /// # Errors
 /// The file can't be read.
 pub fn read(file: &Path) -> io::Result<String> {
-    std::fs::read(file).map(|bytes| decode(&bytes))
+    SizeLimit::SETTINGS.read(file).map(|bytes| decode(&bytes))
 }

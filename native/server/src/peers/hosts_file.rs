@@ -5,6 +5,7 @@
 
 use crate::support::files;
 use crate::support::host_names::{ANSWERED, HOST_NAMES};
+use crate::support::user_file::SizeLimit;
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, UdpSocket};
 use std::path::{Path, PathBuf};
@@ -18,7 +19,7 @@ const DISCARD_PORT: u16 = 9;
 /// Reads the file, before the first lookup.
 pub(crate) fn recall(data_dir: &Path) {
     let path = data_dir.join(NAME);
-    let bytes = match std::fs::read(&path) {
+    let bytes = match SizeLimit::SERVER_NOTES.read(&path) {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return,
         Err(error) => return warn!("can't read {}: {error}; this start needs the name server", path.display()),

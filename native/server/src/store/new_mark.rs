@@ -5,7 +5,7 @@
 
 use crate::platform::file::inherit_owner;
 use crate::support::files::{self, FileError};
-use std::fs;
+use crate::support::user_file::SizeLimit;
 use std::path::{Path, PathBuf};
 use zebu_protocol::recovery::verdict::EmptyStart;
 
@@ -37,7 +37,7 @@ impl NewMark {
         let file = self.present().next()?;
 
         // Whoever creates the file by hand tells the server to vote, as in Apache's server.
-        if fs::read(file).is_ok_and(|content| content != TEXT.as_bytes()) {
+        if SizeLimit::SERVER_NOTES.read(file).is_ok_and(|content| content != TEXT.as_bytes()) {
             return Some(EmptyStart::Intended);
         }
         // A script may run `zebu init` again on a machine that has lost its disk. If the other members show a history,

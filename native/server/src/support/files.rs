@@ -2,6 +2,7 @@
 
 use crate::platform::file::SyncExt as _;
 use crate::platform::{self, page_cache};
+use crate::support::user_file::SizeLimit;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufReader, Read, Write as _};
 use std::path::{Path, PathBuf};
@@ -131,7 +132,7 @@ pub fn read(path: &Path, read_ahead: ReadAhead) -> io::Result<Vec<u8>> {
 
 /// Reads a small file. `None` if it doesn't exist.
 pub(crate) fn read_if_present(path: &Path) -> Result<Option<Vec<u8>>, FileError> {
-    match fs::read(path) {
+    match SizeLimit::SERVER_NOTES.read(path) {
         Ok(bytes) => Ok(Some(bytes)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(FileError::new("can't read", path)(error)),

@@ -1,18 +1,17 @@
 //! The files of `-f` and `-o`, which have the data of a znode.
 
+use zebu_server::platform::file::duplicate;
+use zebu_server::support::user_file::SizeLimit;
 use super::failure::Failure;
 use crate::output::say_error;
 use bytes::Bytes;
 use std::fs::File;
-use std::io::{self, IsTerminal as _, Read, Seek as _, SeekFrom, Write as _};
+use std::io::{self, IsTerminal as _, Seek as _, SeekFrom, Write as _};
 use std::thread;
 use tokio::sync::oneshot;
 
 /// The name of standard input and output among files.
 pub const STANDARD_STREAM: &str = "-";
-
-/// The most that is read from a file. Servers can't replicate larger znodes.
-const MAX_DATA: u64 = 64 << 20;
 
 /// Whether a file name stands for standard input.
 pub fn is_standard_input(name: &str) -> bool {
@@ -29,7 +28,8 @@ pub async fn read(name: &str) -> Result<Bytes, Failure> {
         if io::stdin().is_terminal() {
             say_error!("reading the data from the terminal, until the end of the input");
         }
-        return read_all(io::stdin()).map_err(|error| Failure::Rule(format!("can't read standard input: {error}")));
+        let data = duplicate(&io::stdin()).and_then(read_all);
+        return data.map_err(|error| Failure::Rule(format!("can't read standard input: {error}")));
     }
 
     let path = name.to_owned();
@@ -50,12 +50,8 @@ async fn on_own_thread<T: Send + 'static>(work: impl FnOnce() -> io::Result<T> +
     result.await.map_err(io::Error::other)?
 }
 
-fn read_all(source: impl Read) -> io::Result<Bytes> {
-    let mut data = Vec::new();
-    if source.take(MAX_DATA + 1).read_to_end(&mut data)? as u64 > MAX_DATA {
-        return Err(io::Error::other(format!("it has more than {} MiB, too much for a znode", MAX_DATA >> 20)));
-    }
-    Ok(data.into())
+fn read_all(source: File) -> io::Result<Bytes> {
+    SizeLimit::ZNODE_DATA.read_open(source).map(Bytes::from)
 }
 
 /// Grows the file first, so that it keeps its old content if the disk is full. A new file would break links and mounts.

@@ -1,5 +1,6 @@
 //! `config` and `reconfig`: the members of the ensemble.
 
+use zebu_server::support::user_file::SizeLimit;
 use super::failure::Failure;
 use super::output::Output;
 use super::parse::Parsed;
@@ -102,7 +103,7 @@ impl Session {
 
 /// The members, groups and weights in a `zoo.cfg` or a dynamic configuration file, separated by commas.
 fn members_in(file: &str) -> Result<String, Failure> {
-    let bytes = std::fs::read(file).map_err(|error| Failure::Rule(format!("can't read {file}: {error}")))?;
+    let bytes = SizeLimit::SETTINGS.read(file).map_err(|error| Failure::Rule(format!("can't read {file}: {error}")))?;
     let mut entries = parse_properties(file.as_ref(), &bytes).map_err(|error| Failure::Rule(error.to_string()))?;
     entries.retain(|entry| ["server.", "group.", "weight."].iter().any(|kind| entry.key.starts_with(kind)));
     if entries.is_empty() {

@@ -10,6 +10,7 @@ use tokio::net::TcpStream;
 use zebu_server::platform::dir_lock::DirLock;
 use zebu_server::platform::file::{create_dirs, free_space};
 use zebu_server::platform::socket::{allowed_ports, check_free};
+use zebu_server::support::user_file::SizeLimit;
 
 use zebu_client::client::HostPort;
 use zebu_protocol::config::{Ensemble, Member, MemberKind};
@@ -101,7 +102,7 @@ impl ServerPlan {
 
     /// The demo of every release names itself in a comment. An interrupted start may leave an empty file.
     fn has_foreign_config(&self) -> bool {
-        let config = fs::read(self.config_file());
+        let config = SizeLimit::SETTINGS.read(self.config_file());
         config.is_ok_and(|bytes| !bytes.is_empty() && !String::from_utf8_lossy(&bytes).contains("`zebu demo`"))
     }
 }

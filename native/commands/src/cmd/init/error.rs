@@ -53,8 +53,6 @@ pub enum InitError {
     WasSecure,
     #[error("--join {}: {}", .0.display(), .1)]
     JoinFile(PathBuf, JoinFileError),
-    #[error("--join {}: it is far too large for a join file; get one with `zebu member add`", .0.display())]
-    LargeJoinFile(PathBuf),
     #[error("--cert and --host-name are for a server with TLS; add --secure, or join a secure ensemble")]
     NoTls,
     #[error("--cert needs --ca, with the authority that has signed the certificates of all servers")]

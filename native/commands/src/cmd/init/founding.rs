@@ -6,13 +6,13 @@ use crate::setup::join_file::JoinFile;
 use crate::setup::names;
 use base64ct::{Base64UrlUnpadded, Encoding as _};
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::path::{Path, PathBuf};
 use zebu_protocol::auth::digest;
 use zebu_protocol::config::{DigestAlgorithm, MemberKind};
 use zebu_server::config_file::{ConfigText, MAX_ID, ServerLine, SessionSecrets, Store, read_text};
 use zebu_server::support::entropy;
 use zebu_server::support::files::FileError;
+use zebu_server::support::user_file::SizeLimit;
 use zebu_server::tls::{Authority, inspect};
 
 /// The ports between servers, as in Apache's documentation.
@@ -189,5 +189,5 @@ QuorumLearner {{
 }
 
 fn read(file: &Path) -> Result<Vec<u8>, FileError> {
-    fs::read(file).map_err(FileError::new("can't read", file))
+    SizeLimit::CERTIFICATES.read(file).map_err(FileError::new("can't read", file))
 }

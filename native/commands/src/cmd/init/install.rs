@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 use zebu_server::platform::file::{create_dirs, inherit_owner};
 use zebu_server::store::new_mark;
 use zebu_server::support::files::{self, FileError};
+use zebu_server::support::user_file::SizeLimit;
 
 /// The files that an earlier `zebu init` may have written. They don't fit the new configuration.
 const EARLIER_FILES: [&str; 7] = [
@@ -37,7 +38,9 @@ struct NewFile {
 pub fn install(plan: &Plan, place: &Place) -> Result<Vec<String>, InitError> {
     let new_files = new_files(plan, place);
     // The operator may have put a file where it belongs, such as the authority's certificate.
-    let is_in_the_way = |file: &&NewFile| fs::read(&file.path).map_or(file.path.exists(), |old| old != file.content);
+    let is_in_the_way = |file: &&NewFile| {
+        SizeLimit::CERTIFICATES.read(&file.path).map_or(file.path.exists(), |old| old != file.content)
+    };
     // The join file only repeats the others.
     let is_replaceable = |file: &&NewFile| file.path.ends_with(names::JOIN_FILE) && is_join_file(&file.path);
     if place.before != Before::Unwanted
@@ -70,7 +73,7 @@ pub fn install(plan: &Plan, place: &Place) -> Result<Vec<String>, InitError> {
 }
 
 fn is_join_file(path: &Path) -> bool {
-    fs::read_to_string(path).is_ok_and(|text| JoinFile::parse(&text).is_ok())
+    SizeLimit::JOIN_FILE.read(path).is_ok_and(|content| JoinFile::parse(&String::from_utf8_lossy(&content)).is_ok())
 }
 
 /// All files except `zoo.cfg`.

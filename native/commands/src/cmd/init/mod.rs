@@ -22,14 +22,10 @@ use error::InitError;
 use place::Place;
 use plan::Plan;
 use predecessor::Predecessor;
-use std::fs::File;
-use std::io::{self, Read};
 use std::path::Path;
 use std::process::ExitCode;
 use zebu_server::support::files::FileError;
-
-/// A join file has a few kilobytes. Large revocation lists or trust stores still fit.
-const MAX_JOIN_FILE: u64 = 64 << 20;
+use zebu_server::support::user_file::{self, SizeLimit};
 
 /// What was done.
 #[derive(Debug)]
@@ -73,14 +69,7 @@ fn execute(args: &Args) -> Result<Report, InitError> {
 }
 
 fn read_join_file(path: &Path) -> Result<JoinFile, InitError> {
-    let read = || {
-        let source: Box<dyn Read> = if path == "-" { Box::new(io::stdin()) } else { Box::new(File::open(path)?) };
-        let mut content = Vec::new();
-        source.take(MAX_JOIN_FILE).read_to_end(&mut content).map(|_| content)
-    };
-    let content = read().map_err(FileError::new("can't read", path))?;
-    if content.len() as u64 >= MAX_JOIN_FILE {
-        return Err(InitError::LargeJoinFile(path.into()));
-    }
+    let content = user_file::open(path).and_then(|file| SizeLimit::JOIN_FILE.read_open(file));
+    let content = content.map_err(FileError::new("can't read", path))?;
     JoinFile::parse(&zebu_config_file::text::decode(&content)).map_err(|why| InitError::JoinFile(path.into(), why))
 }

@@ -3,14 +3,15 @@
 use super::args::Args;
 use super::error::InitError;
 use crate::setup::names;
+use std::io;
 use std::path::{Path, PathBuf};
-use std::{fs, io};
 use zebu_protocol::disk::names::DataFile;
 use zebu_protocol::id::Zxid;
 use zebu_server::config_file::ConfigText;
 use zebu_server::store::dir::Folders;
 use zebu_server::store::new_mark;
 use zebu_server::support::files::{self, FileError};
+use zebu_server::support::user_file::SizeLimit;
 
 /// The name of `zoo.cfg` until all other files are written.
 pub const UNFINISHED: &str = "zoo.cfg.unfinished";
@@ -110,7 +111,7 @@ fn old_config(dir: &Path, replace: bool) -> Result<(Before, Option<ConfigText>),
 }
 
 fn read(file: &Path) -> Result<Option<ConfigText>, FileError> {
-    match fs::read(file) {
+    match SizeLimit::SETTINGS.read(file) {
         Ok(content) => Ok(Some(ConfigText::new(&content))),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(FileError::new("can't read", file)(error)),

@@ -5,10 +5,11 @@ use crate::setup::files::write_secret;
 use crate::setup::join_file::JoinFile;
 use std::io::{self, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
+use zebu_config_file::text::decode;
 use zebu_protocol::id::ServerId;
-use zebu_server::config_file::read_text;
 use zebu_server::support::files::folder_of;
 use zebu_server::support::user_file;
+use zebu_server::support::user_file::SizeLimit;
 
 pub enum JoinOutput {
     Stdout,
@@ -69,5 +70,5 @@ fn is_replaceable(path: &Path) -> bool {
 }
 
 fn join_file_at(path: &Path) -> Option<JoinFile> {
-    JoinFile::parse(&read_text(path).ok()?).ok()
+    JoinFile::parse(&decode(&SizeLimit::JOIN_FILE.read(path).ok()?)).ok()
 }

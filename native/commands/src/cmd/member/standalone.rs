@@ -6,7 +6,6 @@ use super::name::{Address, Ports};
 use super::new_line::{USUAL_PORTS, line_at};
 use super::survey::Survey;
 use std::collections::BTreeMap;
-use std::fs;
 use std::io::Write as _;
 use std::net::{IpAddr, UdpSocket};
 use std::path::PathBuf;
@@ -15,6 +14,7 @@ use zebu_protocol::config::{Ensemble, Member};
 use zebu_protocol::id::ServerId;
 use zebu_server::config_file::{ConfigText, JavaArgs, MAX_ID, ZooCfg, read_text};
 use zebu_server::support::files::{self, FileError};
+use zebu_server::support::user_file::SizeLimit;
 use zebu_server::tls::inspect;
 
 /// The limits that a member needs, with the values that `zebu init` writes.
@@ -174,7 +174,7 @@ fn lists_members(key: &str) -> bool {
 }
 
 fn read(cfg: &ZooCfg) -> Result<Vec<u8>, FileError> {
-    fs::read(&cfg.file).map_err(FileError::new("can't read", &cfg.file))
+    SizeLimit::SETTINGS.read(&cfg.file).map_err(FileError::new("can't read", &cfg.file))
 }
 
 fn my_id_file(cfg: &ZooCfg) -> PathBuf {

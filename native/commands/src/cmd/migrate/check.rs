@@ -11,6 +11,7 @@ use std::process::ExitCode;
 use zebu_server::config_file::{self, ConfigError, JavaSettings, JudgedSetting, SettingVerdict, ZooCfg};
 use zebu_server::platform::{file, user};
 use zebu_server::support::files;
+use zebu_server::support::user_file::SizeLimit;
 
 const AFTER_HELP: &str = "\
 Without CONF_DIR, it finds the server's process, and checks its command line and its data, as the server's user. That is
@@ -126,7 +127,8 @@ fn compare_options(
         report.warnings.push(format!("{}: the running server doesn't have {}", finding.origin, finding.setting));
     }
 
-    let content = std::fs::read(zoo_cfg).map_err(|error| ConfigError::Unreadable { file: zoo_cfg.into(), error })?;
+    let content =
+        SizeLimit::SETTINGS.read(zoo_cfg).map_err(|error| ConfigError::Unreadable { file: zoo_cfg.into(), error })?;
     for finding in ZooCfg::review_bytes(zoo_cfg, &content, its)?.findings {
         if is_lacking(&finding, own) {
             report.warnings.push(format!(

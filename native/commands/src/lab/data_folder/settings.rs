@@ -14,6 +14,7 @@ use zebu_server::config_file::properties::{self, Entry};
 use zebu_server::store::dir::Folders;
 use zebu_server::store::inspect::find_inside;
 use zebu_server::support::files::{self, FileError};
+use zebu_server::support::user_file::SizeLimit;
 use zebu_stream::Timeouts;
 
 /// What is known about a server without reading its data.
@@ -99,7 +100,7 @@ struct ConfigFile {
 
 impl ConfigFile {
     fn read(file: PathBuf) -> Result<ConfigFile, DataFolderError> {
-        let bytes = fs::read(&file).map_err(FileError::new("can't read", &file))?;
+        let bytes = SizeLimit::SETTINGS.read(&file).map_err(FileError::new("can't read", &file))?;
         Ok(ConfigFile { entries: properties::parse(&file, &bytes)?, file, is_copy: false })
     }
 

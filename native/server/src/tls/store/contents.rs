@@ -37,6 +37,11 @@ pub enum StoreError {
          aes256`"
     )]
     OldEncryption,
+    #[error(
+        "decrypting the private key would take more than 10 million rounds or 128 MiB; convert the key with `openssl \
+         pkcs8 -topk8 -v2 aes256`"
+    )]
+    CostlyEncryption,
 }
 
 impl StoreError {

@@ -10,6 +10,7 @@ mod pkcs12;
 use super::certificate::Certificate;
 use super::error::TlsError;
 use crate::config_file::Store;
+use crate::support::user_file::SizeLimit;
 pub use contents::KeyEntry;
 use contents::StoreError;
 use std::path::Path;
@@ -84,6 +85,7 @@ fn format(bytes: &[u8]) -> Result<Format, StoreError> {
 
 /// Reads a file, without the byte-order mark that some editors add.
 fn read(file: &Path) -> Result<Vec<u8>, TlsError> {
-    let bytes = std::fs::read(file).map_err(|error| TlsError::Unreadable { file: file.into(), error })?;
+    let bytes =
+        SizeLimit::CERTIFICATES.read(file).map_err(|error| TlsError::Unreadable { file: file.into(), error })?;
     Ok(bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes).to_vec())
 }

@@ -9,6 +9,12 @@ use pkcs8::der::Decode as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tracing::warn;
 
+/// The most rounds of PBKDF2 for an encrypted key. They take a few seconds. OpenSSL uses 2,048.
+const MAX_ROUNDS: u32 = 10_000_000;
+
+/// The most blocks of 128 bytes that scrypt may go through: 128 MiB. OpenSSL uses 16 MiB.
+const MAX_SCRYPT_BLOCKS: u128 = 1 << 20;
+
 const BEGIN: &str = "-----BEGIN";
 const DASHES: &str = "-----";
 
@@ -71,8 +77,13 @@ pub fn key(bytes: &[u8], password: Option<&str>) -> Result<PrivateKeyDer<'static
 
 fn decrypt(der: &[u8], password: &str) -> Result<PrivateKeyDer<'static>, StoreError> {
     let encrypted = EncryptedPrivateKeyInfoRef::from_der(der).map_err(|_| StoreError::OldEncryption)?;
-    if encrypted.encryption_algorithm.pbes2().is_none() {
-        return Err(StoreError::OldEncryption);
+    let derivation = &encrypted.encryption_algorithm.pbes2().ok_or(StoreError::OldEncryption)?.kdf;
+    let has_many_rounds = derivation.pbkdf2().is_some_and(|pbkdf2| pbkdf2.iteration_count > MAX_ROUNDS);
+    let blocks = derivation.scrypt().map_or(0, |scrypt| {
+        u128::from(scrypt.cost_parameter) * u128::from(scrypt.block_size) * u128::from(scrypt.parallelization)
+    });
+    if has_many_rounds || blocks > MAX_SCRYPT_BLOCKS {
+        return Err(StoreError::CostlyEncryption);
     }
 
     let key = encrypted.decrypt(password).map_err(|_| StoreError::WrongPassword)?;
