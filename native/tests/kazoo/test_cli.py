@@ -255,8 +255,8 @@ class Commands(SharedEnsembleTest):
         self.assertEqual(code, 2)
         self.assertIn("invalid port", err)
 
-    def test_a_script_goes_on_after_a_failure(self):
-        script = f"# a comment\n\nget {self.top}/none\ncreate {self.top}/a 'two words'\nget {self.top}/a\nquit\nget /never\n"
+    def test_a_script_goes_on_after_a_line_that_may_fail(self):
+        script = f"# a comment\n\n-get {self.top}/none\ncreate {self.top}/a 'two words'\nget {self.top}/a\nquit\nget /never\n"
         code, out, err = cli(self.leader, script=script)
         self.assertEqual((code, err), (0, f"Node does not exist: {self.top}/none\n"))
         self.assertEqual(out, f"Created {self.top}/a\ntwo words\n")
@@ -266,7 +266,7 @@ class Commands(SharedEnsembleTest):
     def test_watches_history_and_printwatches(self):
         a = self.top + "/a"
         event = "\nWATCHER::\n\nWatchedEvent state:SyncConnected type:{} path:{}\n"
-        script = f"stat -w {a}\ncreate {a}\nls -w {self.top}\ndelete {a}\n"
+        script = f"-stat -w {a}\ncreate {a}\nls -w {self.top}\ndelete {a}\n"
         code, out, _ = cli(self.leader, script=script)
         self.assertEqual(code, 0)
         created, deleted = event.format("NodeCreated", a), event.format("NodeChildrenChanged", self.top)
@@ -279,18 +279,18 @@ class Commands(SharedEnsembleTest):
         self.assertEqual(out, f"printwatches is off\nCreated {a}\n{event.format('NodeDataChanged', a)}")
         out = self.good(script=f"get {a}\nredo 0\nhistory\n")
         self.assertEqual(out, f"1\n1\n0 - get {a}\n1 - get {a}\n2 - history\n")
-        code, _, err = cli(self.leader, script="redo 0\nredo 9\n")
-        self.assertEqual((code, err), (1, "Command index out of range\n" * 2))
+        code, _, err = cli(self.leader, script="redo 0\n")
+        self.assertEqual((code, err.splitlines()[0]), (1, "Command index out of range"))
 
     def test_close_and_connect(self):
         script = f"close\nget {self.top}\nconnect {self.hosts}{self.top}\nls /\n"
-        code, out, err = cli(self.leader, script=script)
-        self.assertEqual((code, out), (0, "[]\n"), err)
+        code, out, err = cli(self.leader, "--keep-going", script=script)
+        self.assertEqual((code, out), (1, "[]\n"), err)
         self.assertIn("Not connected", err)
 
     def test_no_command_runs_in_the_old_session_after_a_failed_connect(self):
         for mistake in (f"{self.hosts}/staging/", "127.0.0.1:port", f"{self.hosts}, {self.hosts}", '"open'):
-            code, _, err = cli(self.leader, script=f"connect {mistake}\ndeleteall {self.top}\n")
+            code, _, err = cli(self.leader, "--keep-going", script=f"connect {mistake}\ndeleteall {self.top}\n")
             self.assertEqual((code, "Not connected" in err), (1, True), mistake)
 
     def test_authentication(self):

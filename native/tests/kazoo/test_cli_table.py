@@ -125,7 +125,7 @@ def test_values_travel_byte_for_byte(sh, tmp_path, value):
 
 def test_a_value_that_cannot_travel_is_refused(sh, tmp_path):
     assert "can't read" in sh.bad("set", "/a/b", "-f", tmp_path / "none")
-    assert "more than 64 MiB" in sh.bad("set", "/a/b", "-f", "/dev/zero")
+    assert "larger than 64 MiB" in sh.bad("set", "/a/b", "-f", "/dev/zero")
     assert "jute.maxbuffer" in sh.bad("set", "/a/b", "-f", "-", data=bytes(2 << 20))
     assert "-f -" in sh.bad("set", "/a/b", data=b"piped")
     assert "single command" in sh.bad(data=b"set /a/b -f -\n")
@@ -292,7 +292,7 @@ def test_watches_are_removed_by_kind(sh, watch, flags):
     others = [flag for flag in ("-c", "-d", "-p", "-r") if flag != flags and flags != "-a"]
     change = ["delete /a/b", "create /a/b"]
     if others:
-        done = sh.run(data="\n".join([f"{watch} /a/b", f"removewatches /a/b {' '.join(others)}", *change]).encode())
+        done = sh.run(data="\n".join([f"{watch} /a/b", f"-removewatches /a/b {' '.join(others)}", *change]).encode())
         assert (b"No such watch" in done.stderr, b"NodeDeleted" in done.stdout) == (True, True)
     assert "WATCHER::" not in sh.script(f"{watch} /a/b", f"removewatches /a/b {' '.join(others)} {flags}", *change)
     assert "WATCHER::" not in sh.script("printwatches off", f"{watch} /a/b", *change)
@@ -382,7 +382,7 @@ def test_commands_of_the_shell_itself(sh):
 
 
 def test_connect_works_after_credentials_were_refused(sh):
-    assert sh.run(data=b"addauth nonsense x\nconnect\nls /a\n").stdout == b"[b]\n"
+    assert sh.run("--keep-going", data=b"addauth nonsense x\nconnect\nls /a\n").stdout == b"[b]\n"
 
 
 @covers("--server; --json")
@@ -424,17 +424,24 @@ def test_connect_waits_for_its_server_too(sh):
     assert time.monotonic() - began >= 1.5
 
 
-@covers("--stop-on-error")
+@covers("--stop-on-error; --keep-going")
 @pytest.mark.parametrize("wrong", ["get /none", "craete /x", 'set /a "open', "addauth nonsense secret"])
-def test_a_script_stops_at_its_first_error_on_request(sh, wrong):
+def test_a_script_stops_at_its_first_error(sh, wrong):
     script = f"# comment\n\ncreate /before\n{wrong}\nconnect\ncreate /after\n".encode()
-    said = sh.bad("--stop-on-error", data=script)
+    said = sh.bad(data=script)
     assert ("line 4 of the script has failed" in said, "secret" in said) == (True, False)
     assert sorted(sh.client.get_children("/")) == ["a", "before"]
 
-    assert sh.run(data=script).returncode == 0
+    assert "line 3 of the script has failed" in sh.bad("--keep-going", data=script)
     assert sh.client.exists("/after")
     assert sh.good("--stop-on-error", data=b"ls /a\nsync /\n") == b"[b]\nSync is OK\n"
+
+
+def test_a_line_with_a_dash_may_get_an_error_from_the_server(sh):
+    assert sh.run(data=b"# first\r-create /a\r- rmr /none\rcreate /after\r").returncode == 0
+    assert sh.client.exists("/after")
+    for script in [b"-craete /b", b"close\n-create /b", f"connect 127.0.0.1:{free_ports(1)[0]}\n-create /b".encode()]:
+        assert "of the script has failed" in sh.bad(data=script)
 
 
 @covers("--log")

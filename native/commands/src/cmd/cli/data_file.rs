@@ -1,7 +1,5 @@
 //! The files of `-f` and `-o`, which have the data of a znode.
 
-use zebu_server::platform::file::duplicate;
-use zebu_server::support::user_file::SizeLimit;
 use super::failure::Failure;
 use crate::output::say_error;
 use bytes::Bytes;
@@ -9,6 +7,8 @@ use std::fs::File;
 use std::io::{self, IsTerminal as _, Seek as _, SeekFrom, Write as _};
 use std::thread;
 use tokio::sync::oneshot;
+use zebu_server::platform::file::duplicate;
+use zebu_server::support::user_file::SizeLimit;
 
 /// The name of standard input and output among files.
 pub const STANDARD_STREAM: &str = "-";

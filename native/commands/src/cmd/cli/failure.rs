@@ -15,6 +15,8 @@ pub enum Failure {
     Refused(ZkError, String),
     /// There is no response, with the errors of the servers that were tried.
     NoAnswer(RequestError, Vec<String>),
+    /// The session has ended, so nothing was sent.
+    NotConnected,
     /// Any other error of the client.
     Rule(String),
     /// A failure with its cause, its effect or a remedy.
@@ -47,7 +49,18 @@ impl Failure {
             Failure::Noted(failure, _) => failure.error(),
             Failure::Refused(error, _) => Some(*error),
             Failure::NoAnswer(error, _) => Some(error.code()),
-            Failure::Usage(_) | Failure::Rule(_) => None,
+            Failure::Usage(_) | Failure::NotConnected | Failure::Rule(_) => None,
+        }
+    }
+
+    /// Whether the command was understood, and its result is known. A script may allow only such a failure: after any
+    /// other, `-create /a` would not mean that `/a` exists.
+    pub fn is_result(&self) -> bool {
+        match self {
+            Failure::Noted(failure, _) => failure.is_result(),
+            Failure::Refused(error, _) => !matches!(error, ZkError::SessionExpired | ZkError::AuthFailed),
+            Failure::Rule(_) => true,
+            Failure::Usage(_) | Failure::NoAnswer(..) | Failure::NotConnected => false,
         }
     }
 }
@@ -62,6 +75,9 @@ impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Failure::Usage(error) => error.fmt(f),
+            Failure::NotConnected => {
+                f.write_str("Not connected: the session has ended. Use \"connect\" to open a new one.")
+            }
             Failure::Rule(text) => f.write_str(text),
             Failure::Noted(failure, note) => write!(f, "{failure} ({note})"),
             Failure::NoAnswer(error, connect_errors) if connect_errors.is_empty() => error.fmt(f),

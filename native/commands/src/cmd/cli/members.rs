@@ -1,6 +1,5 @@
 //! `config` and `reconfig`: the members of the ensemble.
 
-use zebu_server::support::user_file::SizeLimit;
 use super::failure::Failure;
 use super::output::Output;
 use super::parse::Parsed;
@@ -12,6 +11,7 @@ use zebu_protocol::tree::path;
 use zebu_protocol::wire::client::{Request, Response};
 use zebu_protocol::wire::record::Stat;
 use zebu_server::config_file::parse_properties;
+use zebu_server::support::user_file::SizeLimit;
 
 /// The change that a `reconfig` asks for. Each part is a list with commas.
 pub(super) struct Change {

@@ -34,6 +34,7 @@ use crate::client::Options;
 use crate::client::access::AccessFlags;
 use crate::client::route::{Route, Target};
 use failure::Failure;
+use script::AfterFailure;
 use shell::{Input, Settings, Shell};
 use std::io::IsTerminal as _;
 use std::process::ExitCode;
@@ -58,7 +59,10 @@ pub struct Args {
     /// Wait up to --timeout for a session, even if no server runs yet: before the first command, and in `connect`.
     #[arg(long, alias = "waitforconnection")]
     wait_for_connection: bool,
-    /// End a script at the first command that fails, and name its line.
+    /// Run all lines of a script, also after one has failed. The exit code is still 1.
+    #[arg(long, overrides_with = "stop_on_error")]
+    keep_going: bool,
+    /// End a script at the first line that fails. This is the default.
     #[arg(long)]
     stop_on_error: bool,
     #[command(flatten)]
@@ -85,8 +89,8 @@ impl Args {
 
 fn after_help() -> String {
     format!(
-        "Results go to standard output, errors to standard error. The exit code is 1 if the last command failed.\n\
-         A script on standard input continues after a failed command, unless --stop-on-error is given.\n\
+        "Results go to standard output, errors to standard error. The exit code is 1 if a command failed.\n\
+         A script on standard input ends at a line that fails, unless that begins with a dash: -create /app\n\
          A single command that sets a watch waits: for one event with -w, and until Ctrl-C with addWatch.\n\
          Options may also follow the command. `zebu cli help COMMAND` describes its flags.\n\nCommands:\n{}",
         table::overview()
@@ -131,11 +135,14 @@ pub fn run(args: Args) -> ExitCode {
     if good && !print::has_failed() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// Returns whether the last command succeeded.
+/// Returns whether the single command, the script, or the last command in the terminal succeeded.
 fn run_commands(shell: &mut Shell, args: &Args, input: Input, runtime: &Runtime) -> Result<bool, Failure> {
     match input {
         Input::Arguments => runtime.block_on(shell.single(&words::of_arguments(&args.command))),
-        Input::Script => script::run(shell, runtime, args.stop_on_error),
+        Input::Script => {
+            let after_failure = if args.keep_going { AfterFailure::KeepGoing } else { AfterFailure::Stop };
+            script::run(shell, runtime, after_failure).map(|()| true)
+        }
         Input::Terminal => terminal::run(shell, runtime),
     }
 }

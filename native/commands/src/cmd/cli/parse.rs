@@ -86,15 +86,23 @@ fn usage(text: &str) -> String {
 /// Why the command line is not valid, as a message for the user.
 pub fn parse(words: &[Word]) -> Result<Option<Parsed>, UsageError> {
     let Some((first, rest)) = words.split_first() else { return Ok(None) };
-    let command = find(&first.text).ok_or_else(|| UsageError::Unknown(first.text.clone()))?;
-    let (mut flags, mut args) = (Vec::new(), Vec::new());
+    let (name, mut flags) = match first.text.as_str() {
+        // Many tutorials still have these commands of ZooKeeper 3.4.
+        "ls2" => ("ls", vec![("-s", String::new())]),
+        "rmr" => ("deleteall", Vec::new()),
+        name => (name, Vec::new()),
+    };
+    let command = find(name).ok_or_else(|| UsageError::Unknown(name.into()))?;
+    let mut args = Vec::new();
     let mut flags_end = false;
     let mut rest = rest.iter();
     while let Some(word) = rest.next() {
         let dashed = word.text.strip_prefix('-').and_then(|t| t.chars().next());
         let is_flag = !flags_end && !word.quoted && dashed.is_some_and(|c| !c.is_ascii_digit());
-        if !is_flag {
-            args.push(word.text.clone());
+        if !flags_end && begins_comment(word, command, &flags, &args) {
+            break;
+        } else if !is_flag {
+            args.push(word);
         } else if word.text == "--" {
             flags_end = true;
         } else if args.is_empty() && matches!(word.text.as_str(), "-?" | "-h" | "--help") {
@@ -111,13 +119,45 @@ pub fn parse(words: &[Word]) -> Result<Option<Parsed>, UsageError> {
         }
     }
 
-    // zkCli still takes `get path true`, the way to set a watch before 3.5.
-    let can_watch = matches!(command.name, Name::Get | Name::Ls | Name::Stat);
-    if can_watch && matches!(&args[..], [_, watch] if matches!(watch.as_str(), "true" | "watch" | "1")) {
-        args.pop();
-        flags.push(("-w", String::new()));
-    }
+    let mut args: Vec<String> = args.into_iter().map(|word| word.text.clone()).collect();
+    flags.extend(take_old_argument(command, &mut args)?);
     name_arguments(Parsed { command, flags, args: Vec::new() }, args).map(Some)
+}
+
+/// Whether the rest of the line is a comment. zkCli ignores all surplus words. Here they are no comment where they may
+/// belong to a value, as in `set /a issue #5`.
+fn begins_comment(word: &Word, command: &ShellCommand, flags: &[(&str, String)], args: &[&Word]) -> bool {
+    let has_file = flags.iter().any(|(flag, _)| *flag == "-f");
+    let is_value = |name: &str| matches!(name.trim_matches(['[', ']']), "data" | "auth");
+    let mut names = command.args.iter().filter(|name| !(has_file && is_value(name)));
+
+    let has_open_value = args.iter().zip(names.by_ref()).any(|(word, name)| is_value(name) && !word.quoted);
+    let expects_more = names.any(|name| is_value(name) || !name.starts_with('['));
+    !word.quoted && (word.text.starts_with('#') || word.text == "//") && !has_open_value && !expects_more
+}
+
+/// Before ZooKeeper 3.5, watches and versions were last arguments. Returns the flag that stands for such an argument.
+fn take_old_argument(
+    command: &ShellCommand,
+    args: &mut Vec<String>,
+) -> Result<Option<(&'static str, String)>, UsageError> {
+    let is_number = |text: &str| text.parse::<i32>().is_ok();
+    let flag = match (command.name, &args[..]) {
+        (Name::Get | Name::Ls | Name::Stat, [_, watch]) if matches!(watch.as_str(), "true" | "watch" | "1") => {
+            Some(("-w", String::new()))
+        }
+        (Name::Get | Name::Ls | Name::Stat, [_, watch]) if watch == "false" => None,
+        (Name::Delete, [_, version]) if is_number(version) => Some(("-v", version.clone())),
+        // It may as well be the end of the value, as in `set /a version 2`.
+        (Name::Set, [_, _, number]) if is_number(number) => {
+            return Err(UsageError::Value(format!(
+                "set: unexpected argument \"{number}\"; for a version, write -v {number}; otherwise {QUOTE_DATA}"
+            )));
+        }
+        _ => return Ok(None),
+    };
+    args.pop();
+    Ok(flag)
 }
 
 /// Reads a word with several flags (`-se`), or with a flag and its number (`-v3`).
@@ -247,6 +287,16 @@ mod tests {
             ("set -v3 /a 1", Name::Set, vec![("-v", "3")], vec!["/a", "1"]),
             ("set /a -f -", Name::Set, vec![("-f", "-")], vec!["/a"]),
             ("get /a true", Name::Get, vec![("-w", "")], vec!["/a"]),
+            ("get /a false", Name::Get, vec![], vec!["/a"]),
+            ("ls2 /a true", Name::Ls, vec![("-s", ""), ("-w", "")], vec!["/a"]),
+            ("rmr /a", Name::DeleteAll, vec![], vec!["/a"]),
+            ("delete /a 3", Name::Delete, vec![("-v", "3")], vec!["/a"]),
+            ("ls / # or with -R", Name::Ls, vec![], vec!["/"]),
+            ("get /a // it's there", Name::Get, vec![], vec!["/a"]),
+            ("create /a \"x\" #new", Name::Create, vec![], vec!["/a", "x"]),
+            ("set /a -f file # new", Name::Set, vec![("-f", "file")], vec!["/a"]),
+            ("create /a #ff0000", Name::Create, vec![], vec!["/a", "#ff0000"]),
+            ("addauth digest #1:secret", Name::AddAuth, vec![], vec!["digest", "#1:secret"]),
             ("ls -?", Name::Help, vec![], vec!["ls"]),
             ("exit", Name::Quit, vec![], vec![]),
             ("reconfig -add a,b -remove 1", Name::Reconfig, vec![("-add", "a,b"), ("-remove", "1")], vec![]),
@@ -277,6 +327,9 @@ mod tests {
             ("ls -r /", "ls: unknown flag -r (did you mean -R?)"),
             ("set -f file /a 1", "set: unexpected argument \"1\""),
             ("set /a two words", "set: unexpected argument \"words\"; put data with spaces in quotes"),
+            ("set /a issue #5", "set: unexpected argument \"#5\"; put data with spaces in quotes"),
+            ("set /a version 2", "for a version, write -v 2; otherwise put data with spaces in quotes"),
+            ("addauth digest a:b #c", "addauth: unexpected argument"),
             ("close now", "close: unexpected argument \"now\""),
         ] {
             let error = read(line).expect_err(line).to_string();

@@ -37,7 +37,7 @@ pub enum LineResult {
     /// The command succeeded.
     Done,
     /// The command failed and its error was printed.
-    Failed,
+    Failed(Failure),
     /// A warning was printed in the terminal, and nothing was sent. [`Shell::send`] does that, if the user insists.
     Unconfirmed(Parsed),
     /// The user wants to leave.
@@ -148,6 +148,11 @@ impl Shell {
         self.settings.fail(command, &remedy::add(failure.clone(), &self.session.options, &self.route));
     }
 
+    fn failed(&self, command: &str, failure: Failure) -> LineResult {
+        self.fail(command, &failure);
+        LineResult::Failed(failure)
+    }
+
     fn print(&self, command: &str, text: Text, json: Value) {
         if self.settings.json {
             let mut object = json!({ "command": command });
@@ -174,7 +179,7 @@ impl Shell {
 
         // The following commands are meant for another server or chroot.
         let command = line.split_whitespace().next().and_then(table::find);
-        if matches!(result, LineResult::Failed) && command.is_some_and(|command| command.name == Name::Connect) {
+        if matches!(result, LineResult::Failed(_)) && command.is_some_and(|command| command.name == Name::Connect) {
             self.close().await;
             self.closed = true;
         }
@@ -188,10 +193,7 @@ impl Shell {
                 self.history.push(line.trim().into());
                 self.nested(&words, 0).await
             }
-            Err(open) => {
-                self.fail("", &Failure::Usage(UsageError::Value(open.to_string())));
-                LineResult::Failed
-            }
+            Err(open) => self.failed("", Failure::Usage(UsageError::Value(open.to_string()))),
         }
     }
 
@@ -240,10 +242,7 @@ impl Shell {
         let parsed = match parse(words) {
             Ok(None) => return LineResult::Nothing,
             Ok(Some(parsed)) => parsed,
-            Err(error) => {
-                self.fail(&name, &error.into());
-                return LineResult::Failed;
-            }
+            Err(error) => return self.failed(&name, error.into()),
         };
         let name = parsed.command.text();
         self.session.begin_command();
@@ -268,9 +267,7 @@ impl Shell {
                 let version = env!("CARGO_PKG_VERSION");
                 Ok(Output::new(format!("zebu CLI version: {version}"), json!({ "version": version })))
             }
-            _ if self.closed || !self.session.state().is_alive() => {
-                Err(Failure::Rule("Not connected: the session has ended. Use \"connect\" to open a new one.".into()))
-            }
+            _ if self.closed || !self.session.state().is_alive() => Err(Failure::NotConnected),
             _ => return self.review_and_send(parsed).await,
         };
         self.conclude(name, result).await
@@ -319,7 +316,7 @@ impl Shell {
             self.print(name, text, json);
             failure
         });
-        failure.inspect(|failure| self.fail(name, failure)).map_or(LineResult::Done, |_| LineResult::Failed)
+        failure.map_or(LineResult::Done, |failure| self.failed(name, failure))
     }
 
     async fn ask(&mut self, parsed: &Parsed) -> Result<Output, Failure> {

@@ -2,18 +2,16 @@
 
 use super::table::{COMMANDS, Flag};
 
-/// Commands of other shells and of older versions of zkCli, with ours.
-const ELSEWHERE: [(&str, &str); 12] = [
+/// Commands of other shells, with ours.
+const ELSEWHERE: [(&str, &str); 10] = [
     ("cat", "get"),
     ("del", "delete"),
     ("dir", "ls"),
     ("du", "largest"),
     ("list", "ls"),
-    ("ls2", "ls -s"),
     ("mkdir", "create"),
     ("put", "set"),
     ("rm", "delete"),
-    ("rmr", "deleteall"),
     ("tree", "ls -R"),
     ("watch", "addWatch"),
 ];

@@ -83,7 +83,7 @@ fn read_commands(editor: &mut LineEditor, shell: &mut Shell, runtime: &Runtime) 
             }
             match run_line(editor, shell, runtime, line)? {
                 Some(LineResult::Done) => good = true,
-                Some(LineResult::Failed) => good = false,
+                Some(LineResult::Failed(_)) => good = false,
                 Some(LineResult::Nothing) => {}
                 Some(LineResult::Quit) => return Ok(good),
                 // The lines that wait may rely on this one.
@@ -114,7 +114,7 @@ fn run_line(
     let reason = match &result {
         None => "interrupted; requests that were sent may still be executed",
         Some(LineResult::Unconfirmed(_)) => "nothing was sent, and any lines that were pasted after it are dropped",
-        Some(LineResult::Done | LineResult::Failed | LineResult::Nothing | LineResult::Quit) => return Ok(result),
+        Some(LineResult::Done | LineResult::Failed(_) | LineResult::Nothing | LineResult::Quit) => return Ok(result),
     };
     shell.fail("", &Failure::Rule(reason.into()));
     Ok(result)
