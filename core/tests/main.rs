@@ -6,6 +6,7 @@ mod conversions;
 mod elections;
 mod failures;
 mod faults;
+mod leases;
 mod member_changes;
 mod model;
 mod old_names;

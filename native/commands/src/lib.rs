@@ -142,6 +142,10 @@ fn run(build: Build) -> ExitCode {
     if cmd::stand_in::is_called() {
         return cmd::stand_in::run();
     }
+    #[cfg(all(unix, feature = "tools"))]
+    if cmd::recipe::supervisor::is_called() {
+        return cmd::recipe::supervisor::run();
+    }
 
     let cli = program::parse_arguments();
     if !cli.command.handles_signals()

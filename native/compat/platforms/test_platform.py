@@ -200,7 +200,9 @@ class Platform(unittest.TestCase):
         self.assertIn("/hello", self.read("audit0.log"))
         self.assertIn("standalone", self.zebu(f"status {address}"))
         self.assertIn("zk_max_file_descriptor_count", ask(self.ports[0], "mntr"))
-        self.zebu(f"recipe -s {address} lock /lock -- {'cmd /C exit 0' if IS_WINDOWS_BUILD else 'true'}")
+        # The program starts itself as the supervisor, and qemu doesn't emulate child processes.
+        if "qemu" not in RUNNER:
+            self.zebu(f"recipe -s {address} lock /lock -- {'cmd /C exit 0' if IS_WINDOWS_BUILD else 'true'}")
         self.zebu(f"bench mix -s {address} --znodes 10 --connections 2 --duration 1 --warm-up 0")
 
     def test_a_second_server_gets_neither_the_directory_nor_the_port(self) -> None:

@@ -14,7 +14,7 @@ from ensemble import PATIENCE, OwnEnsembleTest, SharedEnsembleTest, synced, wait
 class Recipe:
     """One running `zebu recipe`, its output in a file."""
 
-    def __init__(self, servers, *words, timeout=4000):
+    def __init__(self, servers, *words, timeout=6000):
         self.output = tempfile.TemporaryFile("w+")
         self.process = subprocess.Popen(
             [os.environ["ZEBU"], "recipe", "-s", servers, "--timeout", str(timeout), *words],

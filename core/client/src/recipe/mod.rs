@@ -11,6 +11,7 @@ mod config;
 mod context;
 mod double_barrier;
 mod event;
+pub mod lease;
 mod machine;
 mod membership;
 mod naming;

@@ -43,6 +43,7 @@ pub fn start(options: Options) -> (Handle, Events) {
         session: None,
         connect_errors: Vec::new(),
         trusted_until: Instant::now(),
+        timeout: options.timeout,
     };
     let (show, status) = watch::channel(first);
     task::spawn(run::run(options, queue, sender, show));

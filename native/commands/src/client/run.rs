@@ -227,6 +227,7 @@ impl Runner {
             host: self.connector.host().cloned(),
             session,
             trusted_until: self.clock.std_instant(self.connector.client().trusted_until()),
+            timeout: self.connector.client().shortest_timeout(),
             connect_errors: self.connect_errors.iter().map(|(host, why)| format!("{host}: {why}")).collect(),
         };
         self.show.send_if_modified(|shown| {

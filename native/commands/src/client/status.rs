@@ -56,6 +56,8 @@ pub struct Status {
     pub connect_errors: Vec<String>,
     /// When the client must assume that its session has expired, unless a server responds before.
     pub trusted_until: Instant,
+    /// The shortest session timeout that a server may apply.
+    pub timeout: Duration,
 }
 
 /// What a client passes on to the application.

@@ -247,6 +247,7 @@ impl Arguments {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::fs;
 
     const MAIN: &str = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
 

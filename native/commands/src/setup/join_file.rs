@@ -261,6 +261,7 @@ fn is_allowed_name(name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::fs;
 
     fn of_hand_made_member(dir: &Path) -> JoinFile {
         let secret = "0123456789abcdef".repeat(2);

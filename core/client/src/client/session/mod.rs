@@ -251,7 +251,12 @@ impl Client {
     /// new leader only knows that. The session can expire earlier, since the leader counts from the last time that it
     /// heard of the client.
     pub fn trusted_until(&self) -> Instant {
-        self.heard + self.timeout.min(self.opened_with)
+        self.heard + self.shortest_timeout()
+    }
+
+    /// The shorter of the present timeout and the one with which the session was opened.
+    pub fn shortest_timeout(&self) -> Duration {
+        self.timeout.min(self.opened_with)
     }
 
     /// The chroot.

@@ -1,5 +1,6 @@
 //! Runs a recipe's state machine with a real client.
 
+use super::heartbeat::Heartbeat;
 use crate::client::wait::Wait;
 use crate::client::{Events, Handle, Incoming, Options, start};
 use crate::output::say_error;
@@ -15,6 +16,8 @@ use zebu_server::support::{entropy, task};
 /// A running recipe and its client.
 pub struct Drive {
     recipe: Recipe,
+    /// The name of this client.
+    me: String,
     options: Options,
     client: Handle,
     events: Events,
@@ -34,6 +37,7 @@ impl Drive {
         task::spawn(explain_slow_start(client.clone(), options.clone()));
         Drive {
             recipe: Recipe::new(spec, me, entropy::seed()),
+            me: me.into(),
             options,
             client,
             events,
@@ -43,6 +47,20 @@ impl Drive {
             connected: false,
             ended: false,
         }
+    }
+
+    /// Gives up the session with all that it holds, and starts the recipe again in a new one.
+    pub fn start_again(&mut self) {
+        let (old, patience) = (self.client.clone(), self.options.timeout);
+        task::spawn(async move { old.close(patience).await });
+        *self = Drive { connected: true, ..Drive::start(self.recipe.spec().clone(), &self.me, self.options.clone()) };
+    }
+
+    /// Confirms the present session. `znode` is what [`Event::Acquired`] has named.
+    pub fn heartbeat(&self, znode: Option<&str>) -> Heartbeat {
+        let dir = self.recipe.spec().path.trim_end_matches('/');
+        let path = znode.map(|znode| if znode.starts_with('/') { znode.into() } else { format!("{dir}/{znode}") });
+        Heartbeat::new(self.client.clone(), self.options.to.hosts.clone(), path)
     }
 
     /// Whether the client was ever connected.

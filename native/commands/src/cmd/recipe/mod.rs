@@ -1,19 +1,25 @@
 //! `zebu recipe`: locks, elections, queues and barriers for scripts. Uses the same recipes as the lab, with real servers.
 
-mod child;
 mod drive;
+mod heartbeat;
+mod job;
+pub mod supervisor;
 
 use crate::client::access::AccessFlags;
 use crate::client::remedy;
 use crate::client::route::{Route, Target};
 use crate::client::{BAD_ARGUMENTS_NOTE, Options};
 use crate::output::{for_stdout, say_error, try_line};
-use child::Child;
+use bytes::Bytes;
 use drive::Drive;
+use heartbeat::Heartbeat;
+use job::{Job, JobCommand, Outcome};
+use std::ffi::OsString;
 use std::process::ExitCode;
 use std::time::Duration;
+use supervisor::Leftovers;
 use zebu_client::client::ClientState;
-use zebu_client::recipe::{Event, Kind, RecipeCommand, Spec, SpecError};
+use zebu_client::recipe::{Event, Kind, Loss, RecipeCommand, Spec, SpecError};
 use zebu_protocol::error::ZkError;
 use zebu_server::platform::signals::StopSignals;
 use zebu_server::platform::usage;
@@ -36,8 +42,9 @@ pub struct Args {
     /// [default: this host's server, without the operator's login]
     #[arg(short, long, alias = "servers", value_name = "HOST:PORT,…|ZOO_CFG")]
     server: Option<Target>,
-    /// Session timeout in milliseconds. It also limits the wait for the first connection.
-    #[arg(long, value_name = "MS", default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..))]
+    /// Session timeout in milliseconds. The next holder waits so long for one that has died. It also limits the wait for
+    /// the first connection.
+    #[arg(long, value_name = "MS", default_value_t = 30_000, value_parser = clap::value_parser!(u32).range(1..))]
     timeout: u32,
     /// For shared-lock: take a read lock, which other readers can hold at the same time.
     #[arg(long, conflicts_with = "write")]
@@ -52,7 +59,7 @@ pub struct Args {
     access: AccessFlags,
     /// The command to run, with its arguments.
     #[arg(last = true, value_name = "COMMAND")]
-    command: Vec<String>,
+    command: Vec<OsString>,
 }
 
 const AFTER_HELP: &str = "\
@@ -69,10 +76,9 @@ Environment variables of the command:
   ZEBU_TOKEN  for a lock or an election: the fencing token, a number that increases with each new holder
   ZEBU_ITEM   for a queue: the element's name
 
-Zebu exits with the command's exit code. Ctrl-C ends the command and releases the lock.
+The lock is held until the command and all processes that it has started have ended. Zebu exits with the command's exit code. Ctrl-C ends them all and releases the lock.
 
-If the lock or the leadership is lost, the command gets SIGTERM. If it is still running 5 seconds later, it is killed.
-After losing a lock, Zebu exits with code 75. After losing the leadership, Zebu becomes a candidate again.
+If no leader confirms the session, they get SIGTERM after 21 of the default 30 seconds, and SIGKILL 5 seconds later. So they have ended before the next holder starts, unless their machine is frozen. After losing a lock, Zebu exits with code 75. After losing the leadership, Zebu becomes a candidate again.
 
 Without a command, Zebu prints the recipe's events until you press Ctrl-C.";
 
@@ -83,8 +89,8 @@ const RECIPES: &str = "lock, queue-lock, shared-lock, election, member, members,
 /// The exit code when a lock was lost (EX_TEMPFAIL: try again later).
 const LOST: u8 = 75;
 
-/// How long the command may take to end, and the release of a lock.
-const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
+/// How long the release of a lock may take.
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 
 fn spec(args: &Args) -> Result<Spec, SpecError> {
     let (path, words) = args.words.split_first().map_or(("", &[][..]), |(path, words)| (path.as_str(), words));
@@ -131,6 +137,11 @@ fn prepare(args: &Args, route: &Route) -> Result<(Spec, Options), String> {
         SpecError::UnknownRecipe(name) => format!("unknown recipe \"{name}\"; available: {RECIPES}"),
         other => other.to_string(),
     })?;
+    let runs_none =
+        matches!(spec.kind, Kind::Members | Kind::Naming | Kind::Producer | Kind::Collector | Kind::Assigner);
+    if runs_none && !args.command.is_empty() {
+        return Err(format!("the recipe {} runs no command; leave out -- and what follows it", spec.kind));
+    }
     Ok((spec, Options { timeout: Duration::from_millis(args.timeout.into()), ..route.options() }))
 }
 
@@ -150,13 +161,15 @@ async fn work(args: &Args, route: &Route, spec: Spec, options: Options) -> Resul
         kind: spec.kind,
         drive: Drive::start(spec, &me, options),
         command: args.command.clone(),
-        child: None,
+        job: None,
         signals,
         code: None,
     };
     let first = Duration::from_millis(args.timeout.into());
     let code = work.run(first).await;
-    work.drive.close(SHUTDOWN_GRACE).await;
+    // After an error, the job may still run. Closing the session releases its lock.
+    work.stop_job().await?;
+    work.drive.close(RELEASE_TIMEOUT).await;
     code
 }
 
@@ -164,8 +177,8 @@ struct Work<'a> {
     route: &'a Route,
     kind: Kind,
     drive: Drive,
-    command: Vec<String>,
-    child: Option<Child>,
+    command: Vec<OsString>,
+    job: Option<Job>,
     signals: StopSignals,
     /// The exit code, once it is known.
     code: Option<u8>,
@@ -174,7 +187,7 @@ struct Work<'a> {
 /// What [`Work::run`] waits for.
 enum WorkEvent {
     Recipe(Option<Event>),
-    CommandEnded(u8),
+    JobEnded(Outcome),
     Signal(u8),
     NoServer,
 }
@@ -187,15 +200,15 @@ impl Work<'_> {
                 biased;
                 stop = self.signals.recv() => WorkEvent::Signal(stop.exit_code()),
                 event = self.drive.next(), if !self.drive.is_done() => WorkEvent::Recipe(event),
-                code = child::ended(&mut self.child) => WorkEvent::CommandEnded(code?),
+                outcome = job::ended(&mut self.job) => WorkEvent::JobEnded(outcome?),
                 () = tokio::time::sleep_until(no_server), if !self.drive.was_connected() => WorkEvent::NoServer,
             };
             match event {
                 WorkEvent::Recipe(Some(event)) => self.on_event(event).await?,
                 WorkEvent::Recipe(None) => {}
-                WorkEvent::CommandEnded(code) => self.on_command_end(code),
+                WorkEvent::JobEnded(outcome) => self.on_job_end(outcome),
                 WorkEvent::Signal(code) => {
-                    self.stop_child().await?;
+                    self.stop_job().await?;
                     self.code = Some(code);
                     self.drive.command(&RecipeCommand::Stop);
                 }
@@ -208,10 +221,9 @@ impl Work<'_> {
                 }
             }
             if self.drive.state() == ClientState::AuthFailed {
-                self.stop_child().await?;
                 return Err(self.refused_login());
             }
-            if self.drive.is_done() && self.child.is_none() {
+            if self.drive.is_done() && self.job.is_none() {
                 return Ok(self.code.unwrap_or(0));
             }
             if let Some(code) = self.code
@@ -219,7 +231,7 @@ impl Work<'_> {
             {
                 return Ok(code);
             }
-            if self.code.is_some() && self.child.is_none() && !self.drive.is_over() {
+            if self.code.is_some() && self.job.is_none() && !self.drive.is_over() {
                 return self.release().await;
             }
         }
@@ -242,7 +254,7 @@ impl Work<'_> {
     /// Waits until the lock is released. If that takes too long, the end of the session releases it.
     async fn release(&mut self) -> Result<u8, String> {
         self.drive.command(&RecipeCommand::Stop);
-        let end = tokio::time::Instant::now() + SHUTDOWN_GRACE;
+        let end = tokio::time::Instant::now() + RELEASE_TIMEOUT;
         while !self.drive.is_done()
             && let Ok(Some(event)) = tokio::time::timeout_at(end, self.drive.next()).await
         {
@@ -279,15 +291,14 @@ impl Work<'_> {
             }
             Event::Failed { error } => return Err(self.with_remedy(format!("request refused: {error}"), error)),
             Event::Acquired { node, token } => {
-                self.start(&[("ZEBU_NODE", node), ("ZEBU_TOKEN", token.0.to_string())], b"").await?;
+                let heartbeat = self.drive.heartbeat(Some(&node));
+                self.start(vec![("ZEBU_NODE", node), ("ZEBU_TOKEN", token.0.to_string())], None, Some(heartbeat));
             }
             // A member's command starts with the first list of members.
-            Event::Entered | Event::Members { .. } if self.child.is_none() && self.kind != Kind::Members => {
-                self.start(&[], b"").await?;
-            }
+            Event::Entered | Event::Members { .. } if self.job.is_none() => self.start(Vec::new(), None, None),
             Event::Value { data: Some(data), .. } if !self.command.is_empty() => {
-                self.stop_child().await?;
-                self.start(&[], &data).await?;
+                self.stop_job().await?;
+                self.start(Vec::new(), Some(data), None);
             }
             Event::ItemTaken { item, data } => {
                 if self.command.is_empty() {
@@ -296,15 +307,14 @@ impl Work<'_> {
                         self.drive.command(&RecipeCommand::Done);
                     }
                 } else {
-                    self.start(&[("ZEBU_ITEM", item)], &data).await?;
+                    self.start(vec![("ZEBU_ITEM", item)], Some(data), Some(self.drive.heartbeat(None)));
                 }
             }
             Event::ItemAdded { .. } => self.drive.command(&RecipeCommand::Stop),
             Event::Lost(_) => {
-                let had = self.child.is_some();
-                self.stop_child().await?;
-                let stands_again = matches!(self.kind, Kind::Election | Kind::Consumer);
-                if had && !stands_again {
+                let had = self.job.is_some();
+                self.stop_job().await?;
+                if had && !self.stands_again() {
                     self.code = Some(LOST);
                 }
             }
@@ -313,25 +323,47 @@ impl Work<'_> {
         Ok(())
     }
 
-    async fn start(&mut self, environment: &[(&str, String)], input: &[u8]) -> Result<(), String> {
-        if !self.command.is_empty() && self.code.is_none() {
-            self.child = Some(Child::start(&self.command, environment, input)?);
+    fn start(&mut self, environment: Vec<(&'static str, String)>, input: Option<Bytes>, heartbeat: Option<Heartbeat>) {
+        if self.command.is_empty() || self.code.is_some() {
+            return;
         }
-        Ok(())
+        let leftovers =
+            if matches!(self.kind, Kind::Barrier | Kind::Config) { Leftovers::Leave } else { Leftovers::Await };
+        self.job =
+            Some(Job::start(JobCommand { words: self.command.clone(), environment, input, leftovers }, heartbeat));
     }
 
-    /// Handles the end of the command.
-    fn on_command_end(&mut self, code: u8) {
-        match self.kind {
-            Kind::Consumer if code == 0 => self.drive.command(&RecipeCommand::Done),
-            Kind::Config if code == 0 => {}
-            _ => self.code = Some(code),
+    /// Whether the recipe tries again after a loss.
+    fn stands_again(&self) -> bool {
+        matches!(self.kind, Kind::Election | Kind::Consumer)
+    }
+
+    fn on_job_end(&mut self, outcome: Outcome) {
+        match (outcome, self.kind) {
+            (Outcome::Exited(0), Kind::Consumer) => self.drive.command(&RecipeCommand::Done),
+            (Outcome::Exited(0), Kind::Config) => {}
+            (Outcome::Exited(code), _) => self.code = Some(code),
+            (Outcome::Stopped, _) => self.give_up("lost: the command was ended, since its supervisor was killed"),
+            (Outcome::Unconfirmed, _) => {
+                self.give_up("lost: the command was ended, since no leader has answered in time")
+            }
+            (Outcome::ZnodeDeleted, _) => self.give_up(&Event::Lost(Loss::Deleted).to_string()),
         }
     }
 
-    async fn stop_child(&mut self) -> Result<(), String> {
-        match self.child.take() {
-            Some(child) => child.stop(SHUTDOWN_GRACE).await,
+    /// The job was ended, but the recipe may still take itself for the holder.
+    fn give_up(&mut self, why: &str) {
+        say_error!("{} {why}", self.kind);
+        if self.stands_again() {
+            self.drive.start_again();
+        } else {
+            self.code = Some(LOST);
+        }
+    }
+
+    async fn stop_job(&mut self) -> Result<(), String> {
+        match self.job.take() {
+            Some(job) => job.stop().await,
             None => Ok(()),
         }
     }

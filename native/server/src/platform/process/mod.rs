@@ -1,5 +1,8 @@
 //! Starts and controls processes.
 
+mod descendants;
+#[cfg(unix)]
+pub mod supervision;
 #[cfg(unix)]
 mod unix;
 #[cfg(windows)]
@@ -7,6 +10,7 @@ mod windows;
 #[cfg(unix)]
 mod wrapper;
 
+pub use descendants::{Descendant, Descendants};
 #[cfg(unix)]
 pub use unix::*;
 #[cfg(windows)]

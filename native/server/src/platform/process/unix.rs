@@ -10,6 +10,7 @@ use std::fs::File;
 use std::os::fd::AsFd;
 use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
 use std::process::{Command, ExitCode, ExitStatus};
+use std::time::Duration;
 use std::{env, io};
 
 /// Runs the program on the main thread, whose stack is large enough.
@@ -144,4 +145,9 @@ pub fn restart_with(variables: Vec<(&str, OsString)>) -> io::Result<()> {
         command.arg0(name);
     }
     Err(command.args(args).envs(variables).exec())
+}
+
+/// The time of a clock that all processes of this machine share, and that is never set.
+pub fn shared_time() -> io::Result<Duration> {
+    Ok(nix::time::ClockId::CLOCK_MONOTONIC.now()?.into())
 }

@@ -5,6 +5,8 @@ use std::ffi::OsString;
 use std::io::IsTerminal as _;
 use std::os::windows::process::CommandExt as _;
 use std::process::{Command, ExitCode, ExitStatus};
+use std::sync::LazyLock;
+use std::time::{Duration, Instant};
 use std::{io, panic, thread};
 use sysinfo::{Pid, ProcessRefreshKind, ProcessesToUpdate, System};
 use windows_sys::Win32::System::Threading::CREATE_NEW_PROCESS_GROUP;
@@ -83,4 +85,10 @@ pub fn fatal_signal(_status: ExitStatus) -> Option<(i32, String)> {
 /// Always fails: a process can't replace its program.
 pub fn restart_with(_variables: Vec<(&str, OsString)>) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
+}
+
+/// The time of a clock that is never set. Only the threads of this process share it.
+pub fn shared_time() -> io::Result<Duration> {
+    static START: LazyLock<Instant> = LazyLock::new(Instant::now);
+    Ok(START.elapsed())
 }

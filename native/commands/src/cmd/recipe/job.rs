@@ -1,0 +1,134 @@
+//! Runs the command of a recipe under a supervisor, and renews its lease meanwhile.
+
+use super::heartbeat::Heartbeat;
+use super::supervisor::order::{Deadlines, Order};
+use super::supervisor::{self, JobEnd, Leftovers};
+use bytes::Bytes;
+use std::ffi::OsString;
+use std::io::{self, Write as _};
+use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
+use std::thread;
+use tokio::sync::Notify;
+use tokio::task::{JoinHandle, spawn_blocking};
+use zebu_server::platform::process::shared_time;
+use zebu_server::support::task;
+
+/// What to run.
+pub struct JobCommand {
+    /// The program and its arguments.
+    pub words: Vec<OsString>,
+    pub environment: Vec<(&'static str, String)>,
+    /// Its standard input. Without any, it inherits ours.
+    pub input: Option<Bytes>,
+    pub leftovers: Leftovers,
+}
+
+impl JobCommand {
+    /// Starts `process`, which is the command or its supervisor, with the environment and the input.
+    pub fn start(self, mut process: Command) -> io::Result<Child> {
+        process.envs(self.environment).stdin(if self.input.is_some() { Stdio::piped() } else { Stdio::inherit() });
+        let name = process.get_program().display().to_string();
+        let mut child = process.spawn().map_err(|error| io::Error::other(format!("can't start {name}: {error}")))?;
+
+        if let Some((mut pipe, input)) = child.stdin.take().zip(self.input) {
+            // This fails if the command doesn't read all of its input.
+            thread::Builder::new().spawn(move || pipe.write_all(&input))?;
+        }
+        Ok(child)
+    }
+}
+
+/// Why a job is over.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outcome {
+    /// It has ended by itself, with this exit code.
+    Exited(u8),
+    /// It was ended on request, or because its supervisor was killed.
+    Stopped,
+    /// It was ended because its lease has run out.
+    Unconfirmed,
+    /// It was ended because the znode of its lock is gone.
+    ZnodeDeleted,
+}
+
+/// A job that runs, or waits for its first lease.
+pub struct Job {
+    stop: Arc<Notify>,
+    task: JoinHandle<io::Result<Outcome>>,
+}
+
+impl Job {
+    /// With a `heartbeat`, the job runs only while that confirms its lock.
+    pub fn start(command: JobCommand, heartbeat: Option<Heartbeat>) -> Job {
+        let stop = Arc::new(Notify::new());
+        Job { task: task::spawn(run(command, heartbeat, stop.clone())), stop }
+    }
+
+    /// Ends all its processes, and waits for that.
+    pub async fn stop(self) -> Result<(), String> {
+        self.stop.notify_one();
+        ended(&mut Some(self)).await.map(drop)
+    }
+}
+
+/// Waits until all processes of the job have ended, or for ever if there is none. Can be cancelled at any time.
+pub async fn ended(job: &mut Option<Job>) -> Result<Outcome, String> {
+    let Some(running) = job else { return std::future::pending().await };
+    let outcome = (&mut running.task).await;
+    *job = None;
+    outcome.map_err(io::Error::other).flatten().map_err(|error| format!("can't run the command: {error}"))
+}
+
+async fn run(command: JobCommand, mut heartbeat: Option<Heartbeat>, stop: Arc<Notify>) -> io::Result<Outcome> {
+    let (for_supervisor, mut orders) = io::pipe()?;
+    let mut deadlines = Deadlines::NEVER;
+    if let Some(heartbeat) = &mut heartbeat {
+        let first = tokio::select! {
+            () = stop.notified() => return Ok(Outcome::Stopped),
+            first = heartbeat.renewal() => first?,
+        };
+        let Some(first) = first else { return Ok(Outcome::ZnodeDeleted) };
+        deadlines = first;
+        send(&mut orders, Order::Lease(deadlines));
+    }
+
+    let mut supervised = spawn_blocking(move || supervisor::supervise(command, for_supervisor));
+    let mut loss = None;
+    loop {
+        // Renewals go on after an order to stop, so that the job gets all of its time to end.
+        let event = tokio::select! {
+            end = &mut supervised => JobEvent::Ended(end??),
+            () = stop.notified() => JobEvent::Stop,
+            Some(renewal) = async { Some(heartbeat.as_mut()?.renewal().await) } => JobEvent::Renewal(renewal?),
+        };
+        if shared_time()? >= deadlines.stop {
+            loss.get_or_insert(Outcome::Unconfirmed);
+        }
+
+        match event {
+            JobEvent::Ended(JobEnd::Exited(code)) => return Ok(Outcome::Exited(code)),
+            JobEvent::Ended(JobEnd::Stopped) => return Ok(loss.unwrap_or(Outcome::Stopped)),
+            JobEvent::Stop => send(&mut orders, Order::Stop),
+            JobEvent::Renewal(Some(renewed)) => {
+                deadlines = renewed;
+                send(&mut orders, Order::Lease(deadlines));
+            }
+            JobEvent::Renewal(None) => {
+                loss.get_or_insert(Outcome::ZnodeDeleted);
+                send(&mut orders, Order::Stop);
+            }
+        }
+    }
+}
+
+enum JobEvent {
+    Ended(JobEnd),
+    Stop,
+    Renewal(Option<Deadlines>),
+}
+
+fn send(orders: &mut io::PipeWriter, order: Order) {
+    // This fails if the supervisor has ended, which is reported next.
+    let _ = orders.write_all(format!("{order}\n").as_bytes());
+}
