@@ -78,11 +78,6 @@ pub const UNREAD: &[(&str, SettingVerdict, &str)] = &[
          ssl.quorum.crl.location to a file with the lists",
     ),
     (
-        "requireClientAuthScheme",
-        SettingVerdict::Ignored,
-        "this key exists in neither Zebu nor Apache ZooKeeper; to require SASL, set sessionRequireClientSASLAuth=true",
-    ),
-    (
         "syncEnabled observer.syncEnabled",
         SettingVerdict::Irrelevant,
         "Zebu's observers always write to disk; to skip the disk syncs, set forceSync=no on the observer",
@@ -133,7 +128,18 @@ pub const UNREAD: &[(&str, SettingVerdict, &str)] = &[
         "Zebu takes the hosts of the other servers' principals from the server.N lines as they are; write the \
          canonical names there",
     ),
-    ("kerberos.*", SettingVerdict::Ignored, "Zebu has no such setting for Kerberos; remove it"),
+    ("kerberos.*", SettingVerdict::Refused, "Zebu has no such setting for Kerberos; correct or remove it"),
+    (
+        "ssl.sslProvider ssl.quorum.sslProvider",
+        SettingVerdict::Irrelevant,
+        "it chooses Java's library for TLS, and Zebu has its own",
+    ),
+    (
+        "IPAuthenticationProvider.skipxforwardedfor",
+        SettingVerdict::Irrelevant,
+        "Zebu always takes a caller's address from its connection",
+    ),
+    ("set.acl ssl.client.enable", SettingVerdict::Irrelevant, "it is a setting of Kafka's brokers"),
     (
         "quorum.auth.kerberos.servicePrincipal",
         SettingVerdict::Irrelevant,
@@ -186,10 +192,22 @@ pub const UNREAD: &[(&str, SettingVerdict, &str)] = &[
 
 /// The verdict for a key that the parser has not read; `None` if the key is unknown.
 pub fn unread(key: &str, value: &str) -> Option<(SettingVerdict, &'static str)> {
+    // Apache's wiki has these misspelt keys in its example, with the values that apply anyway.
+    if matches!(
+        (key, value),
+        ("quorum.auth.learner.loginContext", "QuorumLearner") | ("quorum.auth.server.loginContext", "QuorumServer")
+    ) {
+        return Some((SettingVerdict::Irrelevant, "the key ends in saslLoginContext, and this is its default"));
+    }
+
     let &(_, verdict, reason) = UNREAD.iter().find(|(list, ..)| listed(list, key))?;
-    let is_off = value.is_empty() || value.eq_ignore_ascii_case("false");
-    if verdict == SettingVerdict::Refused && is_off {
+    if verdict == SettingVerdict::Refused && is_off(value) {
         return Some((SettingVerdict::Irrelevant, "the setting is empty or false, so it has no effect"));
     }
     Some((verdict, reason))
+}
+
+/// Whether the value of an unknown key asks for nothing.
+pub fn is_off(value: &str) -> bool {
+    value.is_empty() || value.eq_ignore_ascii_case("false")
 }

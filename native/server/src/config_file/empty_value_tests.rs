@@ -17,6 +17,11 @@ const REFUSED: &str = "dataDir dataLogDir dynamicConfigFile clientPort secureCli
     standaloneEnabled reconfigEnabled sslQuorum portUnification quorum.auth.enableSasl quorum.auth.learnerRequireSasl \
     quorum.auth.serverRequireSasl sessionSecretFile";
 
+/// These, and the switches that an empty value would leave without their protection.
+fn needs_value(key: &str) -> bool {
+    REFUSED.split_whitespace().any(|name| name == key) || protections::SWITCHES.contains(&(key, true))
+}
+
 fn all_keys() -> BTreeSet<String> {
     let mut keys = keys_of_the_parser();
     keys.extend(["authProvider.1", "superUser.1"].map(String::from));
@@ -45,9 +50,8 @@ fn meaning(key: &str) -> Option<&'static str> {
 
 #[test]
 fn only_few_keys_need_a_value_in_the_file_or_as_a_property() {
-    let needing: BTreeSet<&str> = REFUSED.split_whitespace().collect();
     for key in all_keys() {
-        if needing.contains(key.as_str()) {
+        if needs_value(&key) {
             ZooCfg::from_bytes(Path::new("zoo.cfg"), format!("{ALONE}{key}=").as_bytes()).expect_err(&key);
             continue;
         }
@@ -65,7 +69,7 @@ fn an_empty_value_has_the_meaning_that_apache_gives_it() {
         metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider\n";
     for start in ["", everything_on] {
         for key in all_keys() {
-            if REFUSED.split_whitespace().any(|name| name == key) || start.contains(&format!("{key}=")) {
+            if needs_value(&key) || start.contains(&format!("{key}=")) {
                 continue;
             }
             let same = meaning(&key).map_or(String::new(), |value| format!("{key}={value}"));
@@ -79,8 +83,7 @@ fn an_empty_value_gets_one_warning_with_its_meaning() {
     for (key, reason) in [
         ("authProvider.1", "the value is empty, so the setting counts as not set"),
         ("snapCount", "the value is empty, so the setting counts as not set"),
-        ("digest.enabled", "an empty value means false here, as in Apache ZooKeeper"),
-        ("ssl.quorum.hostnameVerification", "an empty value means false here, as in Apache ZooKeeper"),
+        ("extendedTypesEnabled", "an empty value means false here, as in Apache ZooKeeper"),
         ("clientPortAddress", "an empty address means 127.0.0.1, as in Apache ZooKeeper"),
     ] {
         for finding in findings_about(key, "") {

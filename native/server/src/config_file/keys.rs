@@ -20,8 +20,8 @@ pub const MAX_INT: i64 = i32::MAX as i64;
 pub const MAX_SIZE_KIB: i64 = 1 << 40;
 
 /// Words that people write for on and off.
-const ON_WORDS: [&str; 5] = ["true", "yes", "y", "on", "1"];
-const OFF_WORDS: [&str; 5] = ["false", "no", "n", "off", "0"];
+pub const ON_WORDS: [&str; 5] = ["true", "yes", "y", "on", "1"];
+pub const OFF_WORDS: [&str; 5] = ["false", "no", "n", "off", "0"];
 
 /// What the settings are read from.
 pub struct Keys<'a> {
@@ -42,7 +42,8 @@ impl<'a> Keys<'a> {
     }
 
     /// `true` or `false`. Any other word is refused, except for [`apache_keys::LENIENT_SWITCHES`]. There it has the
-    /// meaning that Apache's server gives it, with a warning, and so has an empty value.
+    /// meaning that Apache's server gives it, with a warning, and so has an empty value. A server has refused doubtful
+    /// values of its protections before: see `protections.rs`.
     pub fn flag(&mut self, key: &str, default: bool) -> Result<bool, ConfigError> {
         if let Some(entry) = self.find_even_if_empty(key)
             && (is_switch_word(entry) || entry.value.is_empty())

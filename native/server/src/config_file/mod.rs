@@ -31,6 +31,7 @@ mod membership;
 mod observation;
 mod operation;
 mod parse;
+mod protections;
 mod quorum_security;
 mod recording;
 mod review;

@@ -10,8 +10,8 @@ use super::system_properties::SystemProperties;
 use super::usage::Usage;
 use super::zoo_cfg::ZooCfg;
 use super::{
-    charset, https, kerberos, limits, literals, observation, operation, quorum_security, recording, security, service,
-    session_secret, storage, timeouts, tls,
+    charset, https, kerberos, limits, literals, observation, operation, protections, quorum_security, recording,
+    security, service, session_secret, storage, timeouts, tls,
 };
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -57,6 +57,7 @@ pub fn parse(
     literals::check(file, keys)?;
     charset::check_directories(keys)?;
     refuse_unsupported(file, keys)?;
+    protections::check_switches(keys)?;
     warn_of_fixed_switches(keys)?;
 
     let data_dir = data_dir(keys)?;

@@ -11,6 +11,7 @@ use super::members::IdSource;
 use super::mistakes;
 use super::origin::Origin;
 use super::properties::Entry;
+use super::protections;
 use super::settings::{self, Setting, State};
 use super::usage::Usage;
 use super::verdict::{JudgedSetting, SettingVerdict};
@@ -309,6 +310,17 @@ fn judge_unread(setting: &Setting, usage: &Usage) -> (SettingVerdict, String) {
     if let Some(known) = spelling::inner_key(&setting.entry).and_then(|inner| usage.spelling(inner)) {
         return (SettingVerdict::Refused, spelling::extra_characters(&known));
     }
-    let hint = usage.similar(key).map_or(String::new(), |similar| format!("; did you mean {similar}?"));
+
+    let similar = usage.similar(key);
+    let hint = similar.as_ref().map_or(String::new(), |similar| format!("; did you mean {similar}?"));
+    let is_protection =
+        protections::is_concerned(key) || similar.is_some_and(|known| protections::is_concerned(&known));
+    if is_protection && !apache_keys::is_off(&setting.entry.value) {
+        let reason = format!(
+            "unknown key of TLS, logins or ACLs, so the protection that it asks for would be missing. If your Apache \
+             ZooKeeper doesn't know it either, remove the line to keep its behaviour{hint}"
+        );
+        return (SettingVerdict::Refused, reason);
+    }
     (SettingVerdict::Ignored, format!("unknown key{hint}"))
 }

@@ -229,7 +229,7 @@ fn all_lines_get_a_verdict_despite_errors() {
         ("snapCount=5", SettingVerdict::Overridden),
         ("snapCount=0", SettingVerdict::Adjusted),
         ("serverCnxnFactory=x", SettingVerdict::Irrelevant),
-        ("ssl.keyStore.pasword=secret", SettingVerdict::Ignored),
+        ("ssl.keyStore.pasword=secret", SettingVerdict::Refused),
         ("recording.maxSizeInMb=5", SettingVerdict::Supported),
         ("sslQuorum=false", SettingVerdict::Supported),
         ("ssl.quorum.clientAuth=need", SettingVerdict::Supported),

@@ -12,7 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const ALONE: &str = "dataDir=/tmp/zebu-config-test\nclientPort=2181\n";
 
 /// The words for on and off, other than `true` and `false`.
-const OTHER_WORDS: [&str; 9] = ["yes", "YES", "y", "on", "1", "no", "n", "off", "0"];
+const ON_WORDS: [&str; 5] = ["yes", "YES", "y", "on", "1"];
+const OFF_WORDS: [&str; 4] = ["no", "n", "off", "0"];
 
 /// The keys that the parser asks for in every file.
 pub fn keys_of_the_parser() -> BTreeSet<String> {
@@ -55,8 +56,14 @@ pub fn findings_about(key: &str, value: &str) -> Vec<JudgedSetting> {
     findings
 }
 
+/// The switches for which a misunderstood word opens nothing: it leaves a feature off, or a door shut.
+const HARMLESS: &str = "admin.portUnification admin.snapshot.enabled allowSaslFailedClients client.portUnification \
+    connection_throttle_weight_enabled datadir.autocreate db.autocreate DigestAuthenticationProvider.enabled \
+    emulate353TTLNodes enableEagerACLCheck extendedTypesEnabled multiAddress.enabled readonlymode.enabled \
+    request_throttle_drop_stale snapshot.trust.empty ssl.allowReverseDnsLookup ssl.quorum.allowReverseDnsLookup";
+
 #[test]
-fn other_words_are_refused_unless_the_switch_is_a_java_property_of_apache() {
+fn no_doubtful_value_of_any_switch_turns_a_protection_off() {
     let switches = switches_with("false or true");
     let lenient: BTreeSet<String> = LENIENT_SWITCHES.split_whitespace().map(String::from).collect();
     assert!(lenient.is_subset(&switches), "not switches: {:?}", lenient.difference(&switches));
@@ -65,15 +72,23 @@ fn other_words_are_refused_unless_the_switch_is_a_java_property_of_apache() {
     }
 
     for key in &switches {
-        for word in OTHER_WORDS {
-            let (verdict, reason) = if lenient.contains(key) {
-                let meaning = key == "admin.enableServer";
-                (SettingVerdict::Adjusted, format!("{word} means {meaning} here, as in Apache ZooKeeper"))
-            } else {
+        let meaning = key == "admin.enableServer";
+        let is_harmless = HARMLESS.split_whitespace().any(|name| name == key);
+        for word in ON_WORDS.into_iter().chain(OFF_WORDS).chain([""]) {
+            let is_as_meant = if meaning { !OFF_WORDS.contains(&word) } else { OFF_WORDS.contains(&word) };
+            let (verdict, reason) = if !lenient.contains(key) {
+                // `empty_value_tests.rs` has the empty values of these.
+                if word.is_empty() {
+                    continue;
+                }
                 (SettingVerdict::Refused, "it must be false or true".into())
+            } else if is_harmless || is_as_meant {
+                (SettingVerdict::Adjusted, format!("means {meaning} here, as in Apache ZooKeeper"))
+            } else {
+                (SettingVerdict::Refused, format!("write {key}={meaning} to keep that"))
             };
             for finding in findings_about(key, word) {
-                assert!(finding.verdict == verdict && finding.reason.starts_with(&reason), "{key}: {finding:?}");
+                assert!(finding.verdict == verdict && finding.reason.contains(&reason), "{key}={word}: {finding:?}");
             }
         }
     }
