@@ -17,6 +17,12 @@ pub enum AuthFileError {
     File(#[from] FileError),
     #[error("{}: expected one line with scheme:auth in UTF-8, for example digest:user:password", .0.display())]
     Content(PathBuf),
+    #[error(
+        "{}: there is a blank beside the colon between user and password, which would give another identity; remove it, \
+         or use --auth if it belongs there",
+        .0.display()
+    )]
+    Blank(PathBuf),
 }
 
 /// Why a login can't be sent to an AdminServer.
@@ -94,6 +100,13 @@ impl Login {
     /// Reads a file with one line `scheme:auth`.
     pub fn read(file: &Path) -> Result<Login, AuthFileError> {
         let text = read_text(file).map_err(FileError::new("can't read", file))?;
+        let (scheme, auth) = split_scheme(text.trim());
+        if matches!(scheme.as_str(), "digest" | "sasl")
+            && let Some((user, password)) = auth.and_then(|auth| auth.split_once(':'))
+            && (user.ends_with(char::is_whitespace) || password.starts_with(char::is_whitespace))
+        {
+            return Err(AuthFileError::Blank(file.into()));
+        }
         Login::of_line(text.trim()).ok_or_else(|| AuthFileError::Content(file.into()))
     }
 
@@ -102,19 +115,35 @@ impl Login {
             return None;
         }
 
-        // In the header `Authorization`, a space follows the scheme.
-        let line = line.replacen([':', ' '], ":", 1);
-        if let Some(login) = line.strip_prefix("sasl:") {
-            let (user, password) = login.split_once(':')?;
+        let (scheme, auth) = split_scheme(line);
+        if scheme == "sasl" {
+            let (user, password) = auth?.split_once(':')?;
             let sasl = SaslUser { user: user.into(), password: Secret::new(password) };
             return Some(Login { credentials: Vec::new(), sasl: Some(SaslLogin::Password(sasl)) });
         }
-        Some(Login { credentials: vec![credential(&line).ok()?], sasl: None })
+        let credential = Credential { scheme, auth: auth.map(|auth| Bytes::copy_from_slice(auth.as_bytes())) };
+        (!credential.scheme.is_empty()).then(|| Login { credentials: vec![credential], sasl: None })
+    }
+
+    /// `user:password`, if this is a login of the scheme `digest`.
+    pub fn digest(&self) -> Option<&str> {
+        let credential = self.credentials.first().filter(|credential| credential.scheme == "digest")?;
+        str::from_utf8(credential.auth.as_ref()?).ok().filter(|auth| auth.contains(':'))
     }
 
     pub fn is_empty(&self) -> bool {
         self.credentials.is_empty() && self.sasl.is_none()
     }
+}
+
+/// The scheme in a file, and what follows it. Between them is a colon, a blank as in the header `Authorization`, or both.
+fn split_scheme(line: &str) -> (String, Option<&str>) {
+    let (scheme, rest) = line.split_at(line.find(|c: char| c == ':' || c.is_whitespace()).unwrap_or(line.len()));
+    let auth = rest.trim_start().strip_prefix(':').unwrap_or(rest).trim_start();
+
+    // A provider of Apache's server may have a scheme with capitals.
+    let known = ["digest", "sasl", "x509", "ip"].into_iter().find(|known| known.eq_ignore_ascii_case(scheme));
+    (known.unwrap_or(scheme).into(), (!rest.is_empty()).then_some(auth))
 }
 
 /// Reads `scheme:auth`.
@@ -166,11 +195,23 @@ mod tests {
     }
 
     #[test]
+    fn a_blank_between_user_and_password_is_refused() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        for line in ["digest:me: secret", "digest: me :secret", "sasl:me:\tsecret"] {
+            std::fs::write(&file, line).unwrap();
+            assert!(matches!(Login::read(file.path()), Err(AuthFileError::Blank(_))), "{line}");
+        }
+    }
+
+    #[test]
     fn the_line_of_a_file_becomes_a_header() {
         for (line, header) in [
             ("digest:me:a b:c", "digest me:a b:c"),
             ("digest me:secret", "digest me:secret"),
+            ("digest: me:secret", "digest me:secret"),
+            ("Digest :\tme:secret", "digest me:secret"),
             ("sasl:me:secret", "sasl me:secret"),
+            ("SASL: me:secret", "sasl me:secret"),
             ("x509", "x509"),
         ] {
             let login = Login::of_line(line).unwrap();

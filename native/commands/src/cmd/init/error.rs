@@ -1,5 +1,6 @@
 //! Why `zebu init` can't set up a server.
 
+use crate::client::login::AuthFileError;
 use crate::setup::join_file::JoinFileError;
 use std::io;
 use std::path::PathBuf;
@@ -9,6 +10,8 @@ use zebu_server::tls::TlsError;
 
 #[derive(Debug, thiserror::Error)]
 pub enum InitError {
+    #[error(transparent)]
+    Login(#[from] AuthFileError),
     #[error(
         "invalid server {0:?}: expected HOST or HOST:QUORUMPORT:ELECTIONPORT, optionally followed by :observer; put IPv6 \
          addresses in brackets"

@@ -2,6 +2,7 @@
 
 use super::args::Args;
 use super::error::InitError;
+use crate::client::login::Login;
 use crate::setup::join_file::JoinFile;
 use crate::setup::names;
 use base64ct::{Base64UrlUnpadded, Encoding as _};
@@ -9,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use zebu_protocol::auth::digest;
 use zebu_protocol::config::{DigestAlgorithm, MemberKind};
-use zebu_server::config_file::{ConfigText, MAX_ID, ServerLine, SessionSecrets, Store, read_text};
+use zebu_server::config_file::{ConfigText, MAX_ID, ServerLine, SessionSecrets, Store};
 use zebu_server::support::entropy;
 use zebu_server::support::files::FileError;
 use zebu_server::support::user_file::SizeLimit;
@@ -106,13 +107,7 @@ fn password() -> Result<String, InitError> {
 
 fn add_operator(join: &mut JoinFile, args: &Args) -> Result<(), InitError> {
     let login = match old_login_file(args) {
-        Some(file) => {
-            let text = read_text(&file).map_err(FileError::new("can't read", &file))?;
-            match text.trim().strip_prefix("digest:") {
-                Some(login) if login.contains(':') => login.to_string(),
-                _ => return Err(InitError::OldLogin(file)),
-            }
-        }
+        Some(file) => Login::read(&file)?.digest().ok_or(InitError::OldLogin(file))?.to_string(),
         None => format!("{OPERATOR}:{}", password()?),
     };
     join.settings.set("DigestAuthenticationProvider.superDigest", &digest::id_of(DigestAlgorithm::Sha1, &login));
