@@ -196,10 +196,10 @@ class HiddenPaths(EnsembleTest):
     def test_each_entry_has_a_case(self):
         self.assertEqual(set(CASES), all_entries())
 
-    def test_by_default_only_the_lists_of_apache_name_a_hidden_path(self):
+    def test_by_default_only_whitelisted_words_name_a_hidden_path(self):
         stranger = self.begin()
         self.protect()
-        self.assertEqual(stranger.naming(), WHITELISTED_WORDS | COMMANDS_OF_APACHE)
+        self.assertEqual(stranger.naming(), WHITELISTED_WORDS)
 
         # The rest is still there.
         for lab in stranger.labs:
@@ -208,7 +208,7 @@ class HiddenPaths(EnsembleTest):
         self.assertTrue(callers.start_of(stranger.stream))
 
         self.remove_protected()
-        self.assertLessEqual(stranger.naming(), WHITELISTED_WORDS | COMMANDS_OF_APACHE)
+        self.assertLessEqual(stranger.naming(), WHITELISTED_WORDS)
 
     def test_with_every_acl_checked_only_whitelisted_words_name_a_hidden_path(self):
         stranger = self.begin(**{"admin.checkEveryAcl": "true"})

@@ -17,6 +17,7 @@ SECRET = b"private-value"
 OWNER, SUPER = "digest:app:right", "digest:super:sésame"
 PRIVATE = [make_digest_acl("app", "right", all=True)]
 EVERY_ACL = {"admin.checkEveryAcl": "true"}
+ONLY_ROOT = {"admin.checkEveryAcl": "false"}
 OVERWRITE = {"admin.restore.enabled": "true"}
 SASL = {
     "authProvider.1": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
@@ -85,7 +86,7 @@ class Policy(EnsembleTest):
         self.serve({})
         empty = self.ask("snapshot").read()
         self.protect()
-        full = self.ask("snapshot").read()
+        full = self.ask("snapshot", SUPER).read()
 
         def restore(settings, login, before):
             self.serve(OVERWRITE)
@@ -112,7 +113,7 @@ class Policy(EnsembleTest):
             }
 
         anybody = "digest:nobody:wrong"
-        columns = [({}, anybody), (EVERY_ACL, anybody), (SASL, anybody), (EVERY_ACL, OWNER), (EVERY_ACL, SUPER)]
+        columns = [({}, anybody), (ONLY_ROOT, anybody), (SASL, anybody), (EVERY_ACL, OWNER), (EVERY_ACL, SUPER)]
         for index, (settings, login) in enumerate(columns):
             found = {name: set(x) if isinstance(x, list) else {x} for name, x in column(settings, login).items()}
             self.assertEqual(found, {name: {cells[index] == "yes"} for name, cells in table.items()}, index)
@@ -225,12 +226,6 @@ class Policy(EnsembleTest):
         self.serve(EVERY_ACL | {"DigestAuthenticationProvider.digestAlg": "SHA3-256"})
         self.protect()
         self.assertTrue(self.allows("snapshot", OWNER))
-
-    def test_only_an_undecided_configuration_gets_a_warning(self):
-        for value in ("true", "false", None):
-            self.serve({"admin.checkEveryAcl": value})
-            for output in (zebu("migrate", "check", self.server.config).stdout, self.server.log.read_text()):
-                self.assertEqual("admin.checkEveryAcl is not set" in output, value is None)
 
     def test_foreign_sites_are_refused(self):
         self.serve({"admin.allowedHosts": "one.example, https://Proxy.example:8443/"})

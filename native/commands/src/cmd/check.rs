@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use zebu_server::config_file::{Admin, JavaArgs, JudgedSetting, Review, SettingVerdict, ZooCfg};
+use zebu_server::config_file::{JavaArgs, JudgedSetting, Review, SettingVerdict, ZooCfg};
 use zebu_server::kerberos::{Acceptor, check_quorum_or_restart};
 use zebu_server::net::own_address;
 use zebu_server::store::start;
@@ -132,7 +132,6 @@ impl Report {
 
         report.warnings.extend(own_address::check(&cfg)?);
         report.warnings.extend_from_slice(&cfg.remarks);
-        report.warnings.extend(cfg.admin.as_ref().and_then(Admin::acl_warning));
         Ok((report, Some(cfg)))
     }
 

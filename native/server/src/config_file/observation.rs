@@ -27,22 +27,11 @@ pub struct Admin {
     pub restore: RestorePolicy,
     /// `admin.rateLimiterIntervalInMS`: the minimum time between two restores.
     pub restore_interval: Duration,
-    /// `admin.checkEveryAcl`; `None` if the operator hasn't decided. Apache's commands then work as with `false`.
+    /// `admin.checkEveryAcl`; `None` if it is not set. Apache's commands then work as with `true`, and Zebu's own leave out
+    /// what their caller may not read.
     pub check_every_acl: Option<bool>,
     /// `admin.allowedHosts`: more names for the headers `Host` and `Origin`, or `*`.
     pub allowed_hosts: Vec<String>,
-}
-
-impl Admin {
-    /// A warning if the AdminServer gives access to znodes regardless of their ACLs, and `admin.checkEveryAcl` is not
-    /// set to confirm or prevent that.
-    pub fn acl_warning(&self) -> Option<String> {
-        const WARNING: &str = "admin.checkEveryAcl is not set, so the AdminServer gives access to all znodes, whatever \
-            their ACLs, to everybody with all permissions on /. Let backup jobs log in as a superuser and set \
-            admin.checkEveryAcl=true, or set it to false to keep this";
-        let reaches_data = self.snapshots || self.restore == RestorePolicy::MayOverwrite;
-        if reaches_data && self.check_every_acl.is_none() { Some(WARNING.into()) } else { None }
-    }
 }
 
 /// What the command `restore` may replace.

@@ -331,8 +331,7 @@ fn announce(cfg: &ZooCfg, findings: &[JudgedSetting]) {
     info!("starting zebu {version}: server {}, {mode}, configuration file {file}", cfg.id);
 
     startup_summary::log(cfg, findings);
-    let open_acls = cfg.admin.as_ref().and_then(|admin| admin.acl_warning());
-    for remark in cfg.remarks.iter().chain(&open_acls).chain(&warnings(&cfg.file, findings)) {
+    for remark in cfg.remarks.iter().chain(&warnings(&cfg.file, findings)) {
         warn!("{file}: {remark}");
     }
 }

@@ -6,7 +6,7 @@ use crate::client::route::Who;
 pub fn explain(reason: &str, who: &Who) -> String {
     let (cause, remedy) = if reason.contains("admin.checkEveryAcl") {
         (
-            "the ACL of at least one znode keeps this login out, and the server has admin.checkEveryAcl=true",
+            "the ACL of at least one znode keeps this login out (see admin.checkEveryAcl)",
             "a superuser's login (DigestAuthenticationProvider.superDigest)",
         )
     } else if reason == "Not authorized" {

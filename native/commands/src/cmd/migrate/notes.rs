@@ -59,6 +59,11 @@ pub fn for_monitoring(apache: &Apache, cfg: &ZooCfg, findings: &[JudgedSetting],
         notes.push(note.into());
     }
     notes.extend(admin_server(apache, cfg, findings));
+    if !apache.lacks_admin_server && cfg.admin.as_ref().is_some_and(|admin| admin.check_every_acl.is_none()) {
+        let note = "If znodes are protected, the AdminServer's dump, watches and snapshot need a login that may read \
+                    them all. To keep them open as in Apache's server, set admin.checkEveryAcl=false.";
+        notes.push(note.into());
+    }
 
     let place = log.map_or("standard error".into(), |file| file.display().to_string());
     notes.push(format!("Zebu logs other lines, to {place}. The settings of Logback or Log4j have no effect."));
