@@ -31,6 +31,7 @@ use crate::store::manifest::keeper::ManifestKeeper;
 use crate::store::manifest::lineage_writer::LineageWriter;
 use crate::store::members::MemberStore;
 use crate::store::snapshots::LastSnapshot;
+use crate::store::spare_room;
 use crate::store::start::repair::PendingRepair;
 use crate::store::start::{self, StartCfg, StartError, Started};
 use crate::store::thread::Storage;
@@ -364,6 +365,7 @@ fn read_data(cfg: &ZooCfg, metrics: &Metrics) -> Result<(Dirs, Started), ServeEr
         }
     };
     let started = start::start(&dirs.folders, &StartCfg::of(cfg), metrics, &make_room)?;
+    spare_room::hold(&dirs.folders);
     Ok((dirs, started))
 }
 

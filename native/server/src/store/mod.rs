@@ -7,6 +7,7 @@
 //! | [`log`], [`snapshots`], [`epochs`] | Apache's files |
 //! | [`manifest`] | Zebu's record of what these files must contain. `old_markers` reads those of earlier releases. |
 //! | [`new_mark`] | The file that marks a directory as new |
+//! | `spare_room` | The file that holds room for commands on a full disk |
 //! | `replace`, [`kept`] | Truncate or replace the data, and set aside what may be its last copy |
 //! | [`operator`] | Commands that change the files of a stopped server |
 //! | [`backup`], [`inspect`], [`purge`] | Other tools |
@@ -35,6 +36,7 @@ pub mod purge;
 mod replace;
 pub(crate) mod shared_tree;
 pub mod snapshots;
+pub(crate) mod spare_room;
 pub mod start;
 #[cfg(test)]
 mod tests;

@@ -9,6 +9,7 @@ use crate::platform::file::{FileExt as _, SyncExt as _, create_dirs, free_space,
 use crate::platform::page_cache;
 use crate::store::dir::{Dirs, Folders};
 use crate::store::manifest::{self, Manifest};
+use crate::store::spare_room;
 use crate::store::start::explain::{ConfigWord, describe_fault};
 use crate::store::{kept, old_markers};
 use crate::support::files::{self, AT_ONCE, FileError};
@@ -194,6 +195,7 @@ impl LogMove {
     /// # Errors
     /// A file can't be read or written. The command can then be repeated.
     pub fn carry_out(mut self) -> Result<(), OperatorError> {
+        spare_room::release(&self.source.folders)?;
         if self.edits_config {
             log_dir::require_writable(&self.config).map_err(|error| self.explain_read_only(&error))?;
         }

@@ -6,6 +6,7 @@ use crate::platform::file::{copy_access, open_to_sync};
 use crate::store::dir::{Dirs, Folders};
 use crate::store::manifest::{self, Manifest};
 use crate::store::replace::install;
+use crate::store::spare_room;
 use crate::store::{epochs, kept, snapshots};
 use crate::support::files::{self, FileError};
 use std::path::{Path, PathBuf};
@@ -134,6 +135,7 @@ impl Replacement {
     /// # Errors
     /// A file can't be written. `command` can then be repeated.
     pub fn empty(mut self, command: &str, purpose: Purpose) -> Result<Option<PathBuf>, OperatorError> {
+        spare_room::release(self.folders())?;
         self.dirs.create_missing()?;
         install::resume(self.folders())?;
         let (mut next, kept) = self.set_aside(command, Zxid::ZERO)?;
@@ -152,6 +154,7 @@ impl Replacement {
     /// A file can't be written. `command` can then be repeated.
     pub fn restore(mut self, command: &str, restored: Restored<'_>) -> Result<Option<PathBuf>, OperatorError> {
         let Restored { tree, accepted, lineage, compression } = restored;
+        spare_room::release(self.folders())?;
         self.dirs.create_missing()?;
         install::resume(self.folders())?;
 

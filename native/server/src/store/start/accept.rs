@@ -8,6 +8,7 @@ use crate::store::dir::Folders;
 use crate::store::kept;
 use crate::store::manifest::{self, Manifest};
 use crate::store::replace::install;
+use crate::store::spare_room;
 use crate::support::entropy;
 use crate::support::files::{FileError, ReadAhead};
 use std::path::PathBuf;
@@ -112,6 +113,7 @@ impl Acceptance {
     /// See [`AcceptError`]. The command can then be repeated.
     pub fn carry_out(self, cfg: &StartCfg) -> Result<Option<PathBuf>, AcceptError> {
         let folders = &self.folders;
+        spare_room::release(folders)?;
         install::resume(folders)?;
 
         // The operator has accepted an empty tree, which a server without other voters must then be allowed to begin.
