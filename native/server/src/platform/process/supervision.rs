@@ -2,9 +2,9 @@
 
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, FdFlag, fcntl};
-use nix::sys::signal::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGTTOU, SigSet};
+use nix::sys::signal::{SIGHUP, SIGINT, SIGQUIT, SIGTERM, SigSet};
 use nix::sys::wait::{WaitStatus, wait};
-use nix::unistd::{Pid, close, setpgid};
+use nix::unistd::{close, setsid};
 use std::fs::File;
 use std::io::{self, PipeReader};
 use std::os::fd::AsRawFd as _;
@@ -37,8 +37,11 @@ pub fn step_aside(name: &str) -> io::Result<()> {
     if cfg!(target_os = "linux") {
         std::fs::write("/proc/self/comm", name)?;
     }
-    SigSet::from_iter([SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGTTOU]).thread_block()?;
-    Ok(setpgid(Pid::from_raw(0), Pid::from_raw(0))?)
+    SigSet::from_iter([SIGHUP, SIGINT, SIGQUIT, SIGTERM]).thread_block()?;
+    // A group of its own is not enough. As a parent in the same session, this process would make the system send SIGHUP
+    // to the caller's whole group when it ends while a member of that group is stopped.
+    setsid()?;
+    Ok(())
 }
 
 /// Waits for all children, the adopted ones too. Calls `on_end` with the exit code of `command`, as a shell reports it.
