@@ -2,42 +2,13 @@
 
 use super::heartbeat::Heartbeat;
 use super::supervisor::order::{Deadlines, Order};
-use super::supervisor::{self, JobEnd, Leftovers};
-use bytes::Bytes;
-use std::ffi::OsString;
+use super::supervisor::{self, JobCommand, JobEnd};
 use std::io::{self, Write as _};
-use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
-use std::thread;
 use tokio::sync::Notify;
 use tokio::task::{JoinHandle, spawn_blocking};
 use zebu_server::platform::process::shared_time;
 use zebu_server::support::task;
-
-/// What to run.
-pub struct JobCommand {
-    /// The program and its arguments.
-    pub words: Vec<OsString>,
-    pub environment: Vec<(&'static str, String)>,
-    /// Its standard input. Without any, it inherits ours.
-    pub input: Option<Bytes>,
-    pub leftovers: Leftovers,
-}
-
-impl JobCommand {
-    /// Starts `process`, which is the command or its supervisor, with the environment and the input.
-    pub fn start(self, mut process: Command) -> io::Result<Child> {
-        process.envs(self.environment).stdin(if self.input.is_some() { Stdio::piped() } else { Stdio::inherit() });
-        let name = process.get_program().display().to_string();
-        let mut child = process.spawn().map_err(|error| io::Error::other(format!("can't start {name}: {error}")))?;
-
-        if let Some((mut pipe, input)) = child.stdin.take().zip(self.input) {
-            // This fails if the command doesn't read all of its input.
-            thread::Builder::new().spawn(move || pipe.write_all(&input))?;
-        }
-        Ok(child)
-    }
-}
 
 /// Why a job is over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,12 +4,14 @@
 //! lease, and ends the job when its pipe of orders closes. So the job also ends if `zebu recipe` is killed or paused.
 //! On Windows, it is a thread.
 
+mod command;
 pub mod order;
 #[cfg(unix)]
 mod unix;
 #[cfg(windows)]
 mod windows;
 
+pub use command::{JobCommand, Leftovers};
 #[cfg(unix)]
 pub use unix::{is_called, run, supervise};
 #[cfg(windows)]
@@ -34,15 +36,6 @@ const KILL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// After this time, the user is told which process keeps a job from ending.
 const NOTICE_DELAY: Duration = Duration::from_secs(1);
-
-/// What becomes of processes that are still running when the command has succeeded. After a failure they are ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Leftovers {
-    /// They need the lock too.
-    Await,
-    /// The recipe holds nothing for them, and the command may have started a service.
-    Leave,
-}
 
 /// How a job has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

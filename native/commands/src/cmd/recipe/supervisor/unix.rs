@@ -1,7 +1,6 @@
 //! The supervisor as a process: how `zebu recipe` starts it, and its `main`.
 
-use super::{Event, JobEnd, KILL_INTERVAL, Leftovers, Supervisor};
-use crate::cmd::recipe::job::JobCommand;
+use super::{Event, JobCommand, JobEnd, KILL_INTERVAL, Leftovers, Supervisor};
 use crate::output::say_error;
 use std::env;
 use std::io::{self, PipeReader};

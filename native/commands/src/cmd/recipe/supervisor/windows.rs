@@ -1,7 +1,6 @@
 //! The supervisor as a thread of `zebu recipe`.
 
-use super::{Event, JobEnd, Supervisor};
-use crate::cmd::recipe::job::JobCommand;
+use super::{Event, JobCommand, JobEnd, Supervisor};
 use std::io::{self, PipeReader};
 use std::process::{Child, Command};
 use std::sync::mpsc::Sender;
