@@ -52,7 +52,9 @@ class Backups(BackupTest):
             self.zebu("restore", file, server.config)
         self.assert_has(stopped.start(), expected)
 
-        running = self.new(4, observers=1, reconfigEnabled="true", **OVERWRITE).start()
+        # The backup has protected znodes, and the requests have no login.
+        running = self.new(4, observers=1, reconfigEnabled="true", **OVERWRITE, **{"admin.checkEveryAcl": "false"})
+        running.start()
         self.assertEqual(self.restore_on_leader(running, file), zxid)
         running.all_serve()
         self.assertEqual(post(running[4], file.read_bytes())[0], 200, "it has this backup already")

@@ -29,7 +29,7 @@ class Streams(BackupTest):
         return self.ensemble.start()
 
     def test_a_backup_is_streamed_out_and_in(self):
-        ensemble = self.start(1, **{"admin.restore.enabled": "true"})
+        ensemble = self.start(1, **{"admin.restore.enabled": "true", "admin.checkEveryAcl": "false"})
         server = ensemble[1]
         self.fill(ensemble)
         expected = znodes(ensemble, server)

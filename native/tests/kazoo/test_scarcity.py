@@ -334,7 +334,8 @@ class Scarcity(EnsembleTest):
 
     def test_a_server_that_is_full_of_acls_loads_its_snapshot(self):
         limit_kib = 256 << 10
-        ensemble = self.begin([None], memoryLimitInKb=limit_kib, forceSync="no", **OPERATED)
+        settings = OPERATED | {"admin.checkEveryAcl": "false"}
+        ensemble = self.begin([None], memoryLimitInKb=limit_kib, forceSync="no", **settings)
         client = ensemble.client()
         with contextlib.suppress(BadArgumentsError):
             for number in range(100_000):

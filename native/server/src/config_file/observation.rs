@@ -27,8 +27,8 @@ pub struct Admin {
     pub restore: RestorePolicy,
     /// `admin.rateLimiterIntervalInMS`: the minimum time between two restores.
     pub restore_interval: Duration,
-    /// `admin.checkEveryAcl`; `None` if it is not set. Apache's commands then work as with `true`, and Zebu's own leave out
-    /// what their caller may not read.
+    /// `admin.checkEveryAcl`; `None` if it is not set. Snapshots and restores then work as with `true`, and the other
+    /// commands leave out what their caller may not read.
     pub check_every_acl: Option<bool>,
     /// `admin.allowedHosts`: more names for the headers `Host` and `Origin`, or `*`.
     pub allowed_hosts: Vec<String>,

@@ -60,8 +60,8 @@ pub fn for_monitoring(apache: &Apache, cfg: &ZooCfg, findings: &[JudgedSetting],
     }
     notes.extend(admin_server(apache, cfg, findings));
     if !apache.lacks_admin_server && cfg.admin.as_ref().is_some_and(|admin| admin.check_every_acl.is_none()) {
-        let note = "If znodes are protected, the AdminServer's dump, watches and snapshot need a login that may read \
-                    them all. To keep them open as in Apache's server, set admin.checkEveryAcl=false.";
+        let note = "If znodes are protected, the AdminServer's dump and watches leave them out, and its snapshot \
+                    needs a login that may read them all. To keep them open as in Apache's server, set admin.checkEveryAcl=false.";
         notes.push(note.into());
     }
 

@@ -12,6 +12,7 @@ use axum::http::{Response, StatusCode};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use zebu_protocol::effect::{CloseReason, ToClient};
+use zebu_protocol::id::SessionId;
 
 /// The short form of a connection.
 #[derive(Serialize)]
@@ -93,7 +94,7 @@ pub fn connections(context: &ServerContext) -> impl Serialize + use<> {
 
 /// `dump`.
 pub fn dump(
-    context: &ServerContext,
+    attempt: &Attempt,
     sessions: Sessions,
     budget: &mut ListBudget,
 ) -> Result<impl Serialize + use<>, ListTooLong> {
@@ -111,8 +112,21 @@ pub fn dump(
     }
 
     let expiries = buckets.into_iter().map(|(at, ids)| (at.to_string(), ids.iter().map(|id| id.0).collect())).collect();
-    let ephemerals = context.ephemerals(budget)?.into_iter().map(|(session, paths)| (session.0.to_string(), paths));
-    Ok(Dump { expiry_time_to_session_ids: Pairs(expiries), session_id_to_ephemeral_paths: Pairs(ephemerals.collect()) })
+    let ephemerals = shown_paths(attempt, attempt.context.ephemerals(budget)?);
+    Ok(Dump { expiry_time_to_session_ids: Pairs(expiries), session_id_to_ephemeral_paths: ephemerals })
+}
+
+/// The paths of each session, without those that are hidden from the caller.
+fn shown_paths(
+    attempt: &Attempt,
+    by_session: impl IntoIterator<Item = (SessionId, Vec<Arc<str>>)>,
+) -> Pairs<String, Vec<Arc<str>>> {
+    let is_shown = attempt.path_filter();
+    let shown = by_session.into_iter().filter_map(|(session, mut paths)| {
+        paths.retain(|path| is_shown(path));
+        (!paths.is_empty()).then(|| (session.0.to_string(), paths))
+    });
+    Pairs(shown.collect())
 }
 
 /// `watch_summary`.
@@ -127,21 +141,14 @@ pub fn watch_summary(context: &ServerContext) -> impl Serialize + use<> {
 
 /// `watches`.
 pub fn watches(attempt: &Attempt, budget: &mut ListBudget) -> Result<impl Serialize + use<>, ListTooLong> {
-    let mut watches = attempt.context.watches_by_session(budget)?;
-    let is_shown = attempt.watch_filter();
-    for paths in watches.values_mut() {
-        paths.retain(|path| is_shown(path));
-    }
-    watches.retain(|_, paths| !paths.is_empty());
-
-    let all = watches.into_iter().map(|(session, paths)| (session.0.to_string(), paths));
-    Ok(Pairs(vec![("session_id_to_watched_paths", Pairs(all.collect()))]))
+    let watches = shown_paths(attempt, attempt.context.watches_by_session(budget)?);
+    Ok(Pairs(vec![("session_id_to_watched_paths", watches)]))
 }
 
 /// `watches_by_path`.
 pub fn watches_by_path(attempt: &Attempt, budget: &mut ListBudget) -> Result<impl Serialize + use<>, ListTooLong> {
     let mut watches = attempt.context.watches_by_path(budget)?;
-    let is_shown = attempt.watch_filter();
+    let is_shown = attempt.path_filter();
     watches.retain(|(path, _)| is_shown(path));
 
     let all = watches.chunk_by(|one, next| one.0 == next.0).map(|of_path| {

@@ -252,10 +252,7 @@ impl Commands {
             Command::Dirs => DISK.run(context, move |context| success(name, &server::dirs(context))).await,
             Command::Dump => match context.sessions().await {
                 Some(sessions) => {
-                    list(attempt(Action::ListPaths), |attempt, budget| {
-                        clients::dump(&attempt.context, sessions, budget)
-                    })
-                    .await
+                    list(attempt(Action::ListPaths), |attempt, budget| clients::dump(attempt, sessions, budget)).await
                 }
                 None => failure(name, StatusCode::OK, NOT_SERVING),
             },

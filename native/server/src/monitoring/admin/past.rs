@@ -1,5 +1,5 @@
 //! Decides what a caller of the AdminServer may learn about znodes that it hasn't named, that are deleted, or whose ACL
-//! has changed. The commands for the Live view and the lists of watches use this.
+//! has changed. The commands for the Live view and the lists of paths use this.
 //!
 //! The transaction log, the counts of requests and the watches can all name a znode after it is deleted. They don't
 //! store its ACL, so a check of the present ACL is not enough.
@@ -61,9 +61,14 @@ impl Attempt {
         VisibleNames { attempt: self, shows_missing: self.hidden_upto() <= unknown_upto }
     }
 
-    /// Returns a test of whether `watches` and `watches_by_path` may show a watched path to the caller.
-    pub fn watch_filter(&self) -> impl Fn(&str) -> bool {
-        let names = self.is_bound_by_every_acl().then(|| self.names());
+    /// Returns a test of whether `dump`, `watches` and `watches_by_path` may show a path to the caller.
+    pub fn path_filter(&self) -> impl Fn(&str) -> bool {
+        let names = match self.context.cfg.admin.as_ref().and_then(|admin| admin.check_every_acl) {
+            Some(true) => Some(self.names()),
+            // Where no ACL is known to have denied the caller, the lists are those of Apache's server.
+            None => Some(self.names()).filter(|names| !names.shows_missing),
+            Some(false) => None,
+        };
         move |path| names.as_ref().is_none_or(|names| names.start_of(path) == path)
     }
 }

@@ -43,7 +43,8 @@ pub enum Refusal {
     #[error("Not authenticated: this server requires a login; {0}, or {AS_SUPERUSER}")]
     LoginRequired(String),
     #[error(
-        "Not authorized: the ACL of a znode denies this (see admin.checkEveryAcl); use an identity that every ACL permits, or {AS_SUPERUSER}"
+        "Not authorized: the ACL of a znode denies this (see admin.checkEveryAcl); use an identity that every ACL \
+         permits, or {AS_SUPERUSER}"
     )]
     ProtectedZnode,
 }
@@ -179,8 +180,8 @@ impl Attempt {
     pub fn is_bound_by_every_acl(&self) -> bool {
         let by_default = match self.action {
             // These show or replace all or nothing.
-            Action::ListPaths | Action::Snapshot | Action::Restore => true,
-            Action::Events | Action::Inspect | Action::ShedConnections => false,
+            Action::Snapshot | Action::Restore => true,
+            Action::ListPaths | Action::Events | Action::Inspect | Action::ShedConnections => false,
         };
         let applies = self.context.cfg.admin.as_ref().is_some_and(|admin| admin.check_every_acl.unwrap_or(by_default));
         applies && !self.reads_everything()
