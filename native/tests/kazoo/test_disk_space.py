@@ -106,8 +106,7 @@ class DiskSpace(EnsembleTest):
         wait_for("there are old files", lambda: client.set("/data", bytes(9000)) and len(snapshots(disk)) > 8)
         client.stop()
         server.stop()
-        with open(disk / "other", "wb") as other:
-            os.posix_fallocate(other.fileno(), 0, os.statvfs(disk).f_bavail * os.statvfs(disk).f_bsize)
+        fill(disk)
 
         self.ensemble.configure(server, {"snapCount": 20, "autopurge.purgeInterval": 1})
         client = self.ensemble.start().client()
@@ -116,6 +115,43 @@ class DiskSpace(EnsembleTest):
         # The interval is far from over, but the log fills the disk.
         oldest = snapshots(disk)[0]
         wait_for("the server purges again", lambda: client.set("/data", bytes(100_000)) and not oldest.exists())
+
+    def test_the_commands_that_free_a_disk_work_on_a_full_one(self):
+        self.begin(1)
+        server, disk = self.ensemble[1], self.ensemble[1].folder / "version-2"
+        mount_disk(self, disk, 32)
+        reset = [["data", "reset", "--discard", server.config], ["purge", "--replaced", server.config]]
+        for commands in [reset, [["purge", server.config], ["data", "move-log", server.config, server.folder / "log"]]]:
+            client = self.ensemble.start().client()
+            client.create("/large", bytes(1_000_000))
+            client.stop()
+            server.stop()
+            fill(disk)
+
+            for command in commands:
+                done = zebu(*command)
+                self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertGreater(os.statvfs(disk).f_bavail * os.statvfs(disk).f_bsize, 1_000_000)
+            (disk / "other").unlink()
+
+    def test_servers_that_start_on_full_disks_name_them(self):
+        self.begin(2)
+        servers = list(self.ensemble.servers.values())
+        for server in servers:
+            mount_disk(self, server.folder / "version-2", 32)
+        self.ensemble.start().client().create("/a")
+        for server in servers:
+            server.stop()
+            fill(server.folder / "version-2")
+
+        servers[0].start()
+        servers[0].wait_for_log("not serving clients, and a server without room")
+        self.assertIn("without a quorum, and short of disk", zebu("status", servers[0].address).stdout)
+
+
+def fill(disk):
+    with open(disk / "other", "wb") as other:
+        os.posix_fallocate(other.fileno(), 0, os.statvfs(disk).f_bavail * os.statvfs(disk).f_bsize)
 
 
 def has_logged(place, text):

@@ -167,7 +167,7 @@ impl Admin {
         let answer: Stats = answer.map_err(|error| match error {
             AdminError::Connect(error) => StatusError::Connect(error),
             AdminError::Timeout => StatusError::Timeout,
-            AdminError::NotServing(None) => StatusError::NotServing,
+            AdminError::NotServing(None) => StatusError::NotServing(None),
             AdminError::NotServing(Some(resource)) => StatusError::SteppedAside(resource),
             _ => StatusError::Unexpected,
         })?;

@@ -103,7 +103,7 @@ impl Contact {
 
         let worth = |answer: &Result<ServerStatus, StatusError>| match answer {
             Ok(_) => 4,
-            Err(StatusError::NotServing | StatusError::SteppedAside(_)) => 3,
+            Err(StatusError::NotServing(_) | StatusError::SteppedAside(_)) => 3,
             Err(StatusError::NotAllowed) => 2,
             Err(StatusError::Connect(error)) if is_refusal(error) => 0,
             Err(

@@ -44,7 +44,7 @@ fn with_all_members(roster: &Roster, mut evidence: Evidence) -> Evidence {
         let server = evidence.servers.entry(*id).or_insert_with(|| absence_of(member).into());
 
         if member.presence == Presence::InSync && roster.leader == Some(*id) && !has_leader {
-            let takes_no_clients = member.status == Some(Err(StatusError::NotServing));
+            let takes_no_clients = matches!(member.status, Some(Err(StatusError::NotServing(_))));
             let concerns = if takes_no_clients { vec![Concern::TakesNoClients] } else { server.concerns.clone() };
             *server = Examined { leads: true, concerns, ..server.clone() };
         }

@@ -60,8 +60,8 @@ pub enum StatusError {
     Timeout,
     /// Its host has accepted the connection, but no answer has followed in time.
     Stalled,
-    /// It runs, but has no quorum.
-    NotServing,
+    /// It runs, but has no quorum. It may also be short of something.
+    NotServing(Option<Resource>),
     /// It runs, but has left the service to the others for a lack of this.
     SteppedAside(Resource),
     /// `srvr` is disabled.
@@ -154,7 +154,8 @@ impl FromStr for ServerStatus {
             return Err(StatusError::ExpectsTls);
         }
         if text.contains("not currently serving requests") {
-            return Err(Standing::in_srvr(text).aside.map_or(StatusError::NotServing, StatusError::SteppedAside));
+            let Standing { short_of, aside, .. } = Standing::in_srvr(text);
+            return Err(aside.map_or(StatusError::NotServing(short_of), StatusError::SteppedAside));
         }
         if text.contains("not in the whitelist") {
             return Err(StatusError::NotAllowed);
@@ -220,7 +221,7 @@ impl StatusError {
             StatusError::ExpectsTls | StatusError::Unexpected => true,
             StatusError::Timeout
             | StatusError::Stalled
-            | StatusError::NotServing
+            | StatusError::NotServing(_)
             | StatusError::SteppedAside(_)
             | StatusError::NotAllowed
             | StatusError::NoAnswer => false,
@@ -230,7 +231,7 @@ impl StatusError {
     /// Whether it comes from a server that runs.
     pub fn is_answer(&self) -> bool {
         match self {
-            StatusError::NotServing | StatusError::SteppedAside(_) | StatusError::NotAllowed => true,
+            StatusError::NotServing(_) | StatusError::SteppedAside(_) | StatusError::NotAllowed => true,
             StatusError::Connect(_)
             | StatusError::Timeout
             | StatusError::Stalled
@@ -244,7 +245,7 @@ impl StatusError {
 /// Why a server without a status doesn't count.
 pub fn concern_of(error: &StatusError) -> Concern {
     match error {
-        StatusError::NotServing => Concern::NoLeader,
+        StatusError::NotServing(_) => Concern::NoLeader,
         StatusError::SteppedAside(resource) => Concern::SteppedAside(*resource),
         StatusError::NotAllowed => Concern::Disabled("srvr".into()),
         StatusError::Connect(error) if is_refusal(error) => Concern::Down,
@@ -269,7 +270,10 @@ impl fmt::Display for StatusError {
                 "down: the request timed out on an open connection; the server may be frozen, or this is no client \
                  port, or one that needs --ca",
             ),
-            StatusError::NotServing => f.write_str("running, but without a quorum"),
+            StatusError::NotServing(None) => f.write_str("running, but without a quorum"),
+            StatusError::NotServing(Some(resource)) => {
+                write!(f, "running, but without a quorum, and short of {resource} (see its log)")
+            }
             StatusError::SteppedAside(resource) => {
                 write!(f, "running, but stepped aside: short of {resource}; it returns when it has room (see its log)")
             }
@@ -329,7 +333,11 @@ mod tests {
     fn other_answers_have_a_reason() {
         for (text, expected) in [
             ("", StatusError::NoAnswer),
-            ("This ZooKeeper instance is not currently serving requests\n", StatusError::NotServing),
+            ("This ZooKeeper instance is not currently serving requests\n", StatusError::NotServing(None)),
+            (
+                "This ZooKeeper instance is not currently serving requests\nShort of: disk\n",
+                StatusError::NotServing(Some(Resource::Disk)),
+            ),
             (
                 "This ZooKeeper instance is not currently serving requests\nShort of: disk\nStepped aside: disk\n",
                 StatusError::SteppedAside(Resource::Disk),

@@ -120,7 +120,7 @@ impl Obstacle {
             Ok(status) if status.is_disk_hung => Obstacle::HungDisk,
             Ok(status) if status.role == Role::ReadOnly => Obstacle::NoQuorum,
             Ok(_) | Err(StatusError::NotAllowed) => Obstacle::Slow,
-            Err(StatusError::NotServing) => Obstacle::NoQuorum,
+            Err(StatusError::NotServing(_)) => Obstacle::NoQuorum,
             Err(StatusError::SteppedAside(resource)) => Obstacle::SteppedAside(resource),
             Err(StatusError::ExpectsTls) => Obstacle::ExpectsTls,
             Err(StatusError::Unexpected) => Obstacle::OtherProtocol,

@@ -71,7 +71,7 @@ fn address(host: Option<String>, port: Option<u16>) -> Option<HostPort> {
 
 async fn serves(address: HostPort) -> Result<(), ProbeError> {
     match ServerStatus::ask_briefly(address.clone(), None, TIMEOUT).await {
-        Ok(status) if status.role == Role::ReadOnly => Err(ProbeError::Status(address, StatusError::NotServing)),
+        Ok(status) if status.role == Role::ReadOnly => Err(ProbeError::Status(address, StatusError::NotServing(None))),
         Ok(status) if status.is_disk_hung => Err(ProbeError::DiskHung(address)),
         Ok(_) => Ok(()),
         Err(error) => Err(ProbeError::Status(address, error)),

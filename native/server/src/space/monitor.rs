@@ -375,6 +375,7 @@ impl Worker {
             volumes: &self.volumes,
             memory_limit: usable_memory() as u64,
             standing,
+            is_serving: (self.watched.is_serving)(),
             has_disconnected,
         });
     }

@@ -31,6 +31,8 @@ const DELETE: &str = "delete znodes (`zebu cli largest` finds them)";
 enum Consequence {
     /// Writes go on, since the other servers have room.
     None,
+    /// Without a leader, this server doesn't know whether the others have room.
+    NoService,
     Refusal(Restriction),
     ReserveUsedUp,
     SteppedAside,
@@ -44,6 +46,7 @@ pub(super) struct Situation<'a> {
     pub volumes: &'a Volumes,
     pub memory_limit: u64,
     pub standing: Standing,
+    pub is_serving: bool,
     /// Whether connections were closed since the last measurement, because the reserve is used up.
     pub has_disconnected: bool,
 }
@@ -79,7 +82,8 @@ impl Warnings {
             (None, Some(_)) if situation.has_disconnected => Consequence::ReserveUsedUp,
             (None, Some(shortage)) => Consequence::Refusal(shortage.restriction),
             (None, None) if since.elapsed() < REPORT_WAIT => return,
-            (None, None) => Consequence::None,
+            (None, None) if situation.is_serving => Consequence::None,
+            (None, None) => Consequence::NoService,
         };
 
         if self.is_news(consequence) {
@@ -132,6 +136,9 @@ impl Consequence {
         match self {
             Consequence::None => {
                 "writes go on, since the other servers have room; this one follows as long as it can".into()
+            }
+            Consequence::NoService => {
+                "not serving clients, and a server without room may be unable to join a leader".into()
             }
             Consequence::Refusal(Restriction::AllButDeletes) => {
                 "refusing all writes except deletes; reads and sessions go on".into()

@@ -101,7 +101,9 @@ impl Informant {
             // The client port may refuse this very host.
             (Err(_), Some(admin)) => match admin.status(self.limit).await {
                 Ok(status) if !status.is_zebu() => return Ok(Program::Other),
-                Ok(_) | Err(StatusError::NotServing | StatusError::SteppedAside(_)) => return Ok(Program::Uncertain),
+                Ok(_) | Err(StatusError::NotServing(_) | StatusError::SteppedAside(_)) => {
+                    return Ok(Program::Uncertain);
+                }
                 Err(error) => error,
             },
         };
@@ -127,7 +129,7 @@ impl Informant {
 
         match text.parse::<ServerStatus>() {
             Err(StatusError::NotAllowed) => Ok(Program::Uncertain),
-            Ok(_) | Err(StatusError::NotServing | StatusError::SteppedAside(_)) => Ok(Program::Other),
+            Ok(_) | Err(StatusError::NotServing(_) | StatusError::SteppedAside(_)) => Ok(Program::Other),
             Err(error) => Err(Some(error)),
         }
     }
@@ -199,7 +201,7 @@ impl Informant {
         Connections { all, counted: now - *then }
     }
 
-    /// All ephemeral znodes of the ensemble with their owners, by `dump`. It heeds no ACL.
+    /// All ephemeral znodes of the ensemble with their owners, by `dump`. It may heed no ACL.
     pub async fn ephemerals(&self) -> Known<Arc<Vec<(SessionId, String)>>> {
         self.memory.ephemerals.get(self.read("dump", Report::ephemerals)).await
     }

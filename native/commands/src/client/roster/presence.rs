@@ -77,7 +77,7 @@ impl<'a> Witnesses<'a> {
         let [id] = voters.iter().copied().filter(|id| !self.serves(*id)).collect::<Vec<_>>()[..] else { return None };
 
         let visit = self.placement.visit_of(id)?;
-        if voters.len() > 1 && visit.status == Err(StatusError::NotServing) && visit.view.is_none() {
+        if voters.len() > 1 && matches!(visit.status, Err(StatusError::NotServing(_))) && visit.view.is_none() {
             Some(id)
         } else {
             None
@@ -142,8 +142,8 @@ impl<'a> Witnesses<'a> {
             Some((Ok(_), _)) if self.is_missed_by_leader(id) => Presence::Idle,
             Some((Ok(status), _)) if status.role != Role::ReadOnly => Presence::Serves,
             // See `leader_without_clients`.
-            Some((Err(StatusError::NotServing), false)) if is_leader => Presence::InSync,
-            Some((Ok(_) | Err(StatusError::NotServing | StatusError::SteppedAside(_)), _)) => Presence::Idle,
+            Some((Err(StatusError::NotServing(_)), false)) if is_leader => Presence::InSync,
+            Some((Ok(_) | Err(StatusError::NotServing(_) | StatusError::SteppedAside(_)), _)) => Presence::Idle,
             Some((Err(_), _)) | None if is_leader => Presence::InSync,
             Some((Err(_), _)) | None => self.by_others(id, visit),
         }

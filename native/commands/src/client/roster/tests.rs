@@ -95,7 +95,7 @@ fn a_follower_shows_that_not_all_others_are_down() {
 
 #[test]
 fn the_one_voter_that_does_not_follow_leads_without_clients() {
-    let others = vec![serving(2, Role::Follower, WITH_PORTS), silent(3, StatusError::NotServing)];
+    let others = vec![serving(2, Role::Follower, WITH_PORTS), silent(3, StatusError::NotServing(None))];
     let roster = roster(serving(1, Role::Follower, WITH_PORTS), others);
     assert_eq!((roster.leader, presences(&roster)), (Some(ServerId(3)), vec![Serves, Serves, InSync]));
 }
@@ -138,7 +138,7 @@ fn a_loopback_address_is_on_the_host_that_tells_it() {
 #[test]
 fn a_server_that_is_cut_off_cannot_tell_that_there_is_no_quorum() {
     for (error, expected) in [(StatusError::Timeout, true), (StatusError::Connect(refusal()), false)] {
-        let alone = Visit { status: Err(StatusError::NotServing), ..serving(1, Role::Follower, WITH_PORTS) };
+        let alone = Visit { status: Err(StatusError::NotServing(None)), ..serving(1, Role::Follower, WITH_PORTS) };
         let roster = roster(alone, vec![silent(2, error.clone()), silent(3, error)]);
         assert_eq!(roster.may_have_unseen_quorum(), expected);
     }

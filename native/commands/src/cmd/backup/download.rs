@@ -154,7 +154,10 @@ impl AdminClient<'_> {
     async fn is_client_port(&self) -> bool {
         let admin = &self.route.admin;
         let status = ServerStatus::ask_briefly(admin.address.clone(), admin.tls.clone(), WORD_TIMEOUT).await;
-        matches!(status, Ok(_) | Err(StatusError::NotServing | StatusError::SteppedAside(_) | StatusError::NotAllowed))
+        matches!(
+            status,
+            Ok(_) | Err(StatusError::NotServing(_) | StatusError::SteppedAside(_) | StatusError::NotAllowed)
+        )
     }
 
     /// The fields of a successful response. AdminServer reports some errors with the status 200.

@@ -77,7 +77,7 @@ impl Survey {
     pub fn first_if_joining(&self) -> Option<&HostPort> {
         let first = self.0.given.first()?;
         let leads = first.id.is_some() && first.id == self.0.leader;
-        if first.status == Err(StatusError::NotServing) && !leads { Some(&first.address) } else { None }
+        if matches!(first.status, Err(StatusError::NotServing(_))) && !leads { Some(&first.address) } else { None }
     }
 
     pub fn client_address(&self, id: ServerId) -> Option<&HostPort> {
@@ -180,7 +180,7 @@ impl Survey {
     pub fn fault(&self, id: ServerId) -> String {
         match self.0.members.get(&id).and_then(|member| member.status.as_ref()) {
             Some(Ok(status)) if !status.is_disk_hung => format!("{}, not caught up with the leader", status.role),
-            Some(Err(StatusError::NotServing)) => "running, but not in sync with the leader; see its log".into(),
+            Some(Err(StatusError::NotServing(_))) => "running, but not in sync with the leader; see its log".into(),
             None if self.0.members.get(&id).is_some_and(|member| member.presence == Presence::NotWithLeader) => {
                 format!("{}; check that it runs, and has {id} in its myid", self.state(id))
             }

@@ -113,7 +113,7 @@ impl<'a> Row<'a> {
         };
 
         match (self.status, hearsay) {
-            (Some(Err(StatusError::NotServing)), Some(hearsay)) => format!("takes no clients, but {hearsay}"),
+            (Some(Err(StatusError::NotServing(_))), Some(hearsay)) => format!("takes no clients, but {hearsay}"),
             (_, Some(hearsay)) => format!("can't be asked from here ({}), but {hearsay}", self.obstacle()),
             (Some(Err(error)), None) if self.is_given || error.is_answer() => error.to_string(),
             (_, None) => self.silence(),
@@ -166,7 +166,7 @@ fn in_few_words(error: &StatusError) -> String {
         StatusError::Stalled => "it accepts a connection, but doesn't answer in time".into(),
         StatusError::ExpectsTls => "it expects TLS".into(),
         StatusError::NotAllowed => "it doesn't allow srvr".into(),
-        StatusError::NotServing | StatusError::SteppedAside(_) | StatusError::NoAnswer | StatusError::Unexpected => {
+        StatusError::NotServing(_) | StatusError::SteppedAside(_) | StatusError::NoAnswer | StatusError::Unexpected => {
             "no valid answer".into()
         }
     }

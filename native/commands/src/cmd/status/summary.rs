@@ -53,7 +53,7 @@ fn remarks(row: &Row<'_>, roster: &Roster, servers: usize) -> Vec<String> {
     } else if row.is_outsider {
         remarks.push(format!("{name} is no member of this ensemble: it was removed, or has not been added"));
     } else if row.presence == Some(Presence::Idle)
-        && row.status == Some(&Err(StatusError::NotServing))
+        && matches!(row.status, Some(Err(StatusError::NotServing(_))))
         && roster.leader.is_some()
     {
         remarks.push(format!("{name} has not joined the leader; if that lasts, its log says why"));

@@ -38,7 +38,7 @@ fn the_table_shows_lag_and_reasons() {
     let roster = roster(vec![
         server(Role::Follower, 0x2_0000_0003),
         server(Role::Leader, 0x2_0000_0005),
-        Err(StatusError::NotServing),
+        Err(StatusError::NotServing(None)),
         server(Role::Observer, 0x1_0000_0009),
     ]);
     let expected = "\
@@ -89,7 +89,7 @@ fn an_ensemble_with_two_leaders_is_not_said_to_survive_a_failure() {
 
 #[test]
 fn the_summary_points_to_the_log_of_a_member_that_stays_out() {
-    let mut roster = roster(vec![Err(StatusError::NotServing), server(Role::Leader, 1)]);
+    let mut roster = roster(vec![Err(StatusError::NotServing(None)), server(Role::Leader, 1)]);
     roster.given[0].id = Some(ServerId(1));
     roster.members.insert(ServerId(1), member(Presence::Idle));
     roster.leader = Some(ServerId(2));

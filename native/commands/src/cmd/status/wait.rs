@@ -197,7 +197,9 @@ fn awaited_server(question: Question<'_>, row: &Row<'_>) -> Option<String> {
 
     match row.status {
         Some(Ok(status)) if status.is_disk_hung => Some(format!("{name} (its disk hangs)")),
-        Some(Ok(_)) if row.presence == Some(Presence::Idle) => Some(format!("{name} ({})", StatusError::NotServing)),
+        Some(Ok(_)) if row.presence == Some(Presence::Idle) => {
+            Some(format!("{name} ({})", StatusError::NotServing(None)))
+        }
         Some(Ok(_)) => None,
         _ if !row.is_given && row.presence.is_some_and(Presence::is_present) => None,
         _ => Some(format!("{name} ({})", row.trouble())),

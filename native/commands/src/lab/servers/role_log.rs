@@ -107,7 +107,7 @@ impl Sample {
                 Role::ReadOnly => (SampledRole::ReadOnly, None),
             },
             Err(StatusError::NotAllowed) => return None,
-            Err(StatusError::NotServing | StatusError::SteppedAside(_)) => (SampledRole::NotServing, None),
+            Err(StatusError::NotServing(_) | StatusError::SteppedAside(_)) => (SampledRole::NotServing, None),
             Err(StatusError::Connect(error)) if is_refusal(error) => (SampledRole::Down, None),
             Err(_) => (SampledRole::Silent, None),
         };
@@ -159,7 +159,7 @@ mod tests {
             refuses(),
             refuses(),
             Err(StatusError::Timeout),
-            Err(StatusError::NotServing),
+            Err(StatusError::NotServing(None)),
             serves("follower", 0x2_0000_0000),
         ]);
 
@@ -185,7 +185,7 @@ mod tests {
     fn a_standstill_lasts_from_the_first_sample_with_a_zxid_to_the_last() {
         let standstill = |zxids: [u64; 5]| {
             let samples = zxids.map(|zxid| serves("follower", zxid)).into_iter();
-            chronicle(samples.chain([Err(StatusError::NotServing)])).role_changes[0].standstill
+            chronicle(samples.chain([Err(StatusError::NotServing(None))])).role_changes[0].standstill
         };
         assert_eq!(standstill([1, 2, 2, 2, 2]), Some(Standstill { zxid: Zxid(2), least_ms: 2990 }));
         assert_eq!(standstill([1, 1, 1, 1, 2]), None);

@@ -174,7 +174,7 @@ async fn observe(servers: &Servers, remote: &Remote, asked: &Asked, round: u64) 
             let status = ServerStatus { zxid: status.zxid_in(epoch), ..status.clone() };
             Observation::Sample(Box::new(sample(servers, &status, round).await))
         }
-        Some(Err(StatusError::NotServing | StatusError::SteppedAside(_))) => Observation::NoQuorum,
+        Some(Err(StatusError::NotServing(_) | StatusError::SteppedAside(_))) => Observation::NoQuorum,
         Some(Err(StatusError::NotAllowed)) => Observation::Unread(Unread::Disabled),
         Some(Err(_)) | None => absence(asked, servers.roster().members.get(&remote.id)),
     }
