@@ -88,7 +88,7 @@ fn copies_that_were_made_one_after_the_other_serve_the_newest_once_all_run() {
 fn a_member_that_has_run_alone_is_not_taken_for_a_rolled_back_one() {
     let mut script = running(THREE);
     script.run(REPORT_MS).stop(THREE);
-    script.operate(&[1], json!("standalone")).start(&[1]).run(REPORT_MS).stop(&[1]);
+    script.operate(&[1], json!("standalone")).operate(&[1], json!("accept")).start(&[1]).run(REPORT_MS).stop(&[1]);
     script.start_with(&[1, 2], THREE).write(&[1, 2]).play();
 }
 
@@ -129,4 +129,35 @@ fn a_standalone_server_that_is_behind_its_floor_does_not_start() {
     script.operate(&[1], json!("keep-manifest")).operate(&[1], json!("standalone")).start(&[1]).write(&[1]);
     script.run(AT_REST_MS).stop(&[1]).operate(&[1], json!({ "cut-log": 1 }));
     script.start(&[1]).run(10_000).expect(none_serves(&[1])).play();
+}
+
+#[test]
+fn a_member_of_three_goes_on_alone_only_when_the_operator_accepts_that() {
+    for alone in [json!("standalone"), json!({ "configure": { "voters": [1] } })] {
+        let mut script = running(THREE);
+        script.run(REPORT_MS).stop(THREE).operate(&[1], alone).start(&[1]).run(5000).expect(none_serves(&[1]));
+        script.operate(&[1], json!("accept")).start(&[1]).write(&[1]).play();
+    }
+}
+
+#[test]
+fn an_only_voter_from_before_the_growth_stops_when_the_others_reach_it() {
+    for reconfig in [false, true] {
+        let mut script = Script::new(json!({ "reconfig": reconfig }));
+        script.operate(THREE, json!("keep-manifest")).start_with(&[1], &[1]).write(&[1]).run(REPORT_MS);
+        script.stop(&[1]).operate(&[1], json!("copy-directory"));
+        if reconfig {
+            script.start(&[1]).operate(&[2, 3], json!({ "configure": { "voters": [1], "observers": [2, 3] } }));
+            script.start(&[2, 3]).operate(&[1], json!({ "reconfig": { "voters": THREE } })).run(2000);
+        } else {
+            script.start_with(THREE, THREE);
+        }
+        script.write(THREE).run(REPORT_MS).write(THREE).run(REPORT_MS);
+
+        script.stop(&[1]).write(&[2, 3]).operate(&[1], json!("put-copy-back")).start_with(&[1], &[1]);
+        script.until(json!({ "serving": 1 }));
+        // A real leader calls its absent voters by itself. Here an election does that.
+        script.stop(&[2]).start(&[2]).write(&[2, 3]).run(5000);
+        script.expect(json!({ "not": { "state": { "at": 1, "is": "leading" } } })).play();
+    }
 }

@@ -206,9 +206,11 @@ class CutLogs(EnsembleTest):
         for one in self.ensemble.servers.values():
             one.stop()
 
+        server.config.write_text(re.sub(r"(?m)^server\..*\n", "", server.config.read_text()))
+        if size > 1:
+            self.assertEqual(zebu("data", "accept", server.config).returncode, 0)
         (log,) = server.folder.glob("version-2/log.*")
         self.assertEqual(zebu("log", "cut", log, "--after", str(kept.czxid), "--yes").returncode, 0)
-        server.config.write_text(re.sub(r"(?m)^server\..*\n", "", server.config.read_text()))
         server.start()
         wait_for("it serves alone", server.mode)
         return manifests.value(server.folder / "version-2", "state") != "normal"

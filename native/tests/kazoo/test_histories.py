@@ -2,6 +2,7 @@
 
 import shutil
 
+from command_line import zebu
 from ensemble import Ensemble, EnsembleTest, wait_for
 
 STAYS_OUT = "This server keeps its data and serves no clients"
@@ -54,6 +55,7 @@ class Histories(EnsembleTest):
         third = self.ensemble[3]
         lines = third.config.read_text().splitlines(keepends=True)
         third.config.write_text("".join(line for line in lines if line.split("=")[0] not in ALONE))
+        self.assertEqual(zebu("data", "accept", third.config).returncode, 0)
         third.start()
 
     def test_a_member_that_ran_alone_keeps_its_writes_and_replaces_nothing(self):

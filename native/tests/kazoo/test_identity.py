@@ -127,6 +127,10 @@ class Identity(EnsembleTest):
 
         ensemble.settings |= {"reconfigEnabled": "false", "standaloneEnabled": "true"}
         for members in ([1, 2], []):
+            if not members:
+                ensemble[1].stop()
+                ensemble.set_members(1, voters(members))
+                self.assertEqual(zebu("data", "accept", ensemble[1].config).returncode, 0)
             for server_id in members or [1]:
                 ensemble.restart(server_id, voters(members))
             self.assertEqual(self.members(ensemble[1]), ensemble.lines(voters(members)))

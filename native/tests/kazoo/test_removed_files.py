@@ -149,8 +149,8 @@ class RemovedFiles(BackupTest):
         self.restore(ensemble, next(last.folder.glob("from-memory.*")))
         self.assert_has(ensemble, expected)
 
-    def test_a_standalone_server_starts_beside_its_backup_and_warns(self):
-        ensemble = self.new(1).start()
+    def test_with_db_autocreate_true_a_standalone_server_starts_beside_its_backup_and_warns(self):
+        ensemble = self.new(1, **{"db.autocreate": "true"}).start()
         server = ensemble[1]
         self.fill(ensemble)
         expected = znodes(ensemble, server)
@@ -238,7 +238,7 @@ class RemovedFiles(BackupTest):
 
         server.stop()
         take_files(server)
-        self.assertIn("db.autocreate is false", self.zebu("serve", server.config, code=3))
+        self.assertIn("this server has had znodes", self.zebu("serve", server.config, code=3))
         self.restore(ensemble, file)
         self.assert_has(ensemble, expected)
 

@@ -115,6 +115,7 @@ class Rollback(EnsembleTest):
         files = history_files(survivor.data())
         for server in emptied:
             shutil.rmtree(server.data())
+            (server.folder / "zebu.used").unlink()
             server.start()
         self.ensemble.all_serve()
 

@@ -169,6 +169,17 @@ impl Identity {
         true
     }
 
+    /// Whether `other` is an old copy of a disk from before it had other voters. It remembers none, although that disk
+    /// has reported a position, which a server only does beside other voters.
+    pub(crate) fn has_outgrown(&self, other: &Identity) -> bool {
+        !other.was_replicated && self.seen.iter().any(|seen| other.own == Some((seen.server, seen.disk)))
+    }
+
+    /// Whether this history has had a member with the disk of `other`.
+    pub(crate) fn knows_disk(&self, other: &Identity) -> bool {
+        other.own.is_some_and(|(server, disk)| self.known.get(&server) == Some(&disk))
+    }
+
     /// Whether this disk of `server` has reported a later position than `position`.
     pub(crate) fn has_seen_beyond(&self, server: ServerId, disk: DiskId, position: Position) -> bool {
         self.seen.iter().any(|seen| seen.server == server && seen.disk == disk && seen.position > position)
@@ -220,6 +231,21 @@ impl Lineage {
     /// Whether this history remembers a disk of `server`, so that it would notice an empty one in its place.
     pub fn knows_disk_of(&self, server: ServerId) -> bool {
         self.identity.knows(server)
+    }
+
+    /// Whether this server has had other voters, and has not gone on alone since.
+    pub fn is_of_member(&self) -> bool {
+        self.identity.was_replicated && self.identity.departure.is_none() && self.led_alone.is_none()
+    }
+
+    /// Whether its last epoch had only one other voter.
+    pub fn was_one_of_two(&self) -> bool {
+        self.identity.members().any(|other| self.was_paired_with(other))
+    }
+
+    /// Records that the operator wants a former member to go on alone. The epochs are those on its disk.
+    pub fn depart(&mut self, accepted: Epoch, current: Epoch) {
+        self.identity.departure = Some(Departure { accepted, current, committed: self.committed });
     }
 
     /// Suppose that a member of an ensemble was started as the only voter, and has led new epochs without writing a

@@ -184,6 +184,11 @@ impl Lineage {
         self.disproves(other).or_else(|| other.disproves(self))
     }
 
+    /// Whether both have begun as one history, whatever has become of them since.
+    pub(crate) fn has_common_past(&self, other: &Lineage) -> bool {
+        self.last_shared_epoch(other).is_some() || other.identity.knows_disk(&self.identity)
+    }
+
     /// The latest epoch for which both lineages know the same first transaction.
     fn last_shared_epoch(&self, other: &Lineage) -> Option<Epoch> {
         let is_shared = |(epoch, start): &(&Epoch, &EpochStart)| {

@@ -216,6 +216,12 @@ impl<R: ReadStore> Server<R> {
         self.peer.enable_position_reports();
     }
 
+    /// Tells a member that has started without its data that its disk is there, so that the files won't come back. It
+    /// may then break a tie, like one that has only learnt of its loss from the others.
+    pub fn rule_out_missing_disk(&mut self) {
+        self.peer.rule_out_missing_disk();
+    }
+
     /// Tells the server what its disk and memory allow. It acts on that at the next [`Input::Tick`]. A server that is
     /// never told assumes that it has room.
     pub fn set_room(&mut self, room: Room) {

@@ -74,6 +74,7 @@ pub use properties::parse as parse_properties;
 pub use quorum_security::QuorumSasl;
 pub use recording::RecordingCfg;
 pub use review::{Review, warnings};
+pub(crate) use session_secret::Fingerprint;
 pub use session_secret::{SecretFileError, SessionSecrets};
 pub use storage::{RecoveryCfg, StorageCfg};
 pub use text::read as read_text;

@@ -8,6 +8,8 @@ use sha2::Sha256;
 use std::fs::File;
 use std::io::{self, Read as _};
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::{fmt, iter};
 use subtle::ConstantTimeEq as _;
 use zebu_config_file::text;
@@ -20,7 +22,11 @@ const MIN_SECRET_CHARS: usize = 32;
 /// The C client needs exactly this length.
 const PASSWORD_BYTES: usize = 16;
 
-const FINGERPRINT_BYTES: usize = 4;
+/// A short public name for a secret.
+pub(crate) type Fingerprint = [u8; 4];
+
+/// How the comment begins with which a secret may be given up. The entry point of the image writes it too.
+const DEFAULT_MARK: &str = "# Made by default.";
 
 /// A limit, so that a wrong path such as `/dev/urandom` is not read forever.
 const MAX_FILE_BYTES: usize = 16 << 10;
@@ -52,6 +58,12 @@ pub struct SessionSecrets {
     /// The further secrets of the file. Passwords made with them are accepted too, so that the operator can change the
     /// secret on one server at a time.
     others: Vec<Secret>,
+    /// Whether a file has been read.
+    is_from_file: bool,
+    /// Whether nobody has asked for the secret, so that the other members may lack it.
+    is_default: bool,
+    /// Set when a member lacks such a secret. Clients then get Apache's passwords, so that they can move to that member.
+    is_given_up: Arc<AtomicBool>,
 }
 
 impl SessionSecrets {
@@ -61,6 +73,15 @@ impl SessionSecrets {
     /// The system has no random numbers.
     pub fn generate() -> Result<String, getrandom::Error> {
         Ok(hex::encode(entropy::secret::<32>()?) + "\n")
+    }
+
+    /// Like [`SessionSecrets::generate`], for a secret that nobody has asked for. The server may get members without it.
+    ///
+    /// # Errors
+    /// The system has no random numbers.
+    pub fn generate_default() -> Result<String, getrandom::Error> {
+        let comment = "It is not used while a member lacks it. Delete this line to use it anyway.";
+        Ok(format!("{DEFAULT_MARK} {comment}\n{}", SessionSecrets::generate()?))
     }
 
     /// Reads a file with one secret in each line.
@@ -80,17 +101,44 @@ impl SessionSecrets {
             .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
             .map(|(number, line)| Secret::parse(line).ok_or(SecretFileError::Line(number)));
         let current = secrets.next().ok_or(SecretFileError::Empty)??;
-        Ok(SessionSecrets { current, others: secrets.collect::<Result<_, _>>()? })
+        let others = secrets.collect::<Result<_, _>>()?;
+        let is_default = text.lines().any(|line| line.starts_with(DEFAULT_MARK));
+        Ok(SessionSecrets { current, others, is_from_file: true, is_default, is_given_up: Arc::default() })
     }
 
     /// The password that the client of `session` gets.
     pub(crate) fn password(&self, session: SessionId) -> Vec<u8> {
-        self.current.password(session)
+        if self.is_given_up() { Secret(None).password(session) } else { self.current.password(session) }
     }
 
     /// Whether `password` belongs to `session`. The time doesn't show how much of it is right.
     pub(crate) fn accepts(&self, session: SessionId, password: &[u8]) -> bool {
-        self.all().any(|secret| secret.password(session).ct_eq(password).into())
+        let apaches = self.is_given_up().then_some(&Secret(None));
+        self.all().chain(apaches).any(|secret| secret.password(session).ct_eq(password).into())
+    }
+
+    /// Whether `sessionSecretFile` is set.
+    pub(crate) fn is_from_file(&self) -> bool {
+        self.is_from_file
+    }
+
+    /// Hands out Apache's passwords from now on, and still accepts the earlier ones. Returns whether that is a change.
+    pub(crate) fn give_up(&self) -> bool {
+        !self.is_given_up.swap(true, Relaxed)
+    }
+
+    fn is_given_up(&self) -> bool {
+        self.is_given_up.load(Relaxed)
+    }
+
+    /// Whether this is a default secret, and a member with these secrets would refuse its passwords.
+    pub(crate) fn must_yield_to(&self, theirs: &[Fingerprint]) -> bool {
+        self.is_default && self.current.fingerprint().is_some_and(|own| !theirs.contains(&own))
+    }
+
+    /// What this server tells the others about the secrets that it accepts.
+    pub(crate) fn announced(&self) -> Vec<Fingerprint> {
+        self.all().filter_map(Secret::fingerprint).collect()
     }
 
     /// Whether there is at least one real secret.
@@ -100,7 +148,8 @@ impl SessionSecrets {
 
     /// Public names of the secrets, with which operators compare servers.
     pub(crate) fn fingerprints(&self) -> String {
-        self.all().map(Secret::fingerprint).collect::<Vec<_>>().join(",")
+        let apaches = self.is_given_up().then_some(&Secret(None));
+        apaches.into_iter().chain(self.all()).map(Secret::name).collect::<Vec<_>>().join(",")
     }
 
     fn all(&self) -> impl Iterator<Item = &Secret> {
@@ -149,10 +198,13 @@ impl Secret {
         signed.unwrap_or_else(|| processor::password(session).to_vec())
     }
 
-    /// A short public name for the secret. The signed text has 11 bytes and a session id has 8, so the fingerprint
-    /// reveals no part of any session's password.
-    fn fingerprint(&self) -> String {
-        self.sign(b"fingerprint", FINGERPRINT_BYTES).map_or_else(|| "none".into(), hex::encode)
+    /// The signed text has 11 bytes and a session id has 8, so the fingerprint reveals no part of any session's password.
+    fn fingerprint(&self) -> Option<Fingerprint> {
+        self.sign(b"fingerprint", size_of::<Fingerprint>())?.try_into().ok()
+    }
+
+    fn name(&self) -> String {
+        self.fingerprint().map_or_else(|| "none".into(), hex::encode)
     }
 
     fn sign(&self, message: &[u8], length: usize) -> Option<Vec<u8>> {
@@ -163,6 +215,6 @@ impl Secret {
 
 impl fmt::Debug for Secret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.fingerprint())
+        f.write_str(&self.name())
     }
 }

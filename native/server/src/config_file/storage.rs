@@ -17,7 +17,8 @@ pub struct StorageCfg {
     /// `preAllocSize` in bytes; 0 turns it off.
     pub pre_alloc: u64,
     /// `db.autocreate`: a server with empty data directories may vote, or start alone, without a file `initialize`.
-    pub autocreate: bool,
+    /// If it is not set, that holds unless the server has had znodes.
+    pub autocreate: Option<bool>,
     /// Which files a start accepts.
     pub recovery: RecoveryCfg,
     /// `datadir.autocreate`: missing data directories are created.
@@ -63,7 +64,7 @@ impl Default for RecoveryCfg {
 pub fn read(keys: &mut Keys<'_>) -> Result<StorageCfg, ConfigError> {
     Ok(StorageCfg {
         pre_alloc: keys.number("preAllocSize", 0..=MAX_PRE_ALLOC_KIB)?.unwrap_or(DEFAULT_PRE_ALLOC_KIB) as u64 * 1024,
-        autocreate: keys.flag("db.autocreate", true)?,
+        autocreate: keys.find_even_if_empty("db.autocreate").map(|_| keys.flag("db.autocreate", true)).transpose()?,
         recovery: recovery(keys)?,
         create_dirs: keys.flag("datadir.autocreate", true)?,
         snap_count: keys.count("snapCount", 2, 2)?.unwrap_or(100_000),

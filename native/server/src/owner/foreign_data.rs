@@ -31,11 +31,14 @@ pub struct ForeignDataLog {
     reported: Vec<ServerId>,
     /// When the next error is due. `None` unless this server stays out.
     error_at: Option<Instant>,
+    /// When the next error about a longer list of members may be logged.
+    growth_error_at: Instant,
 }
 
 impl ForeignDataLog {
     /// Logs what is new. To be called whenever the server has done something.
     pub fn check(&mut self, peer: &Peer, now: Instant) {
+        self.check_growth(peer, now);
         self.reported.retain(|reported| peer.foreign_servers().any(|(server, _)| server == *reported));
 
         // Suppose that empty servers have elected a leader, and this server has the only copy of the data. They need a
@@ -65,6 +68,16 @@ impl ForeignDataLog {
                 );
             }
         }
+    }
+
+    fn check_growth(&mut self, peer: &Peer, now: Instant) {
+        let Some(server) = peer.outgrown_by().filter(|_| now >= self.growth_error_at) else { return };
+        self.growth_error_at = now + ERROR_INTERVAL;
+        error!(
+            "this server lists no other voter, but server {server} has known it as one of several. So its files are an \
+             old copy, and it serves no clients. To join the others, stop it, give it their server.N lines, run `zebu data \
+             reset --discard ZOO_CFG` and start it. To go on alone, stop the others for good, and restart it"
+        );
     }
 }
 

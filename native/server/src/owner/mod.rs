@@ -5,10 +5,12 @@
 //! Other threads put messages into the owner thread's mailbox. The thread takes the waiting messages as one *batch*,
 //! steps the core with each input, and then executes all resulting effects.
 
+mod absent_voters;
 mod busy_poll;
 mod counter_warnings;
 pub mod cut_links;
 mod defragmenter;
+mod first_znode;
 mod foreign_data;
 mod latency;
 mod leaderless;
@@ -32,10 +34,12 @@ use crate::store::thread::request::{RestoreReply, StagedBackup, StoreRequest};
 use crate::stream::Readers;
 use crate::support::mailbox::{OwnerMessage, Timer};
 use crate::support::memory_limit::usable_memory;
+use absent_voters::AbsentVoters;
 use busy_poll::BusyPoll;
 use counter_warnings::CounterWarnings;
 use cut_links::CutLinks;
 use defragmenter::Defragmenter;
+use first_znode::FirstZnode;
 use foreign_data::ForeignDataLog;
 use latency::LatencyTracker;
 use leaderless::Leaderless;
@@ -118,6 +122,8 @@ pub fn run(
         latency: LatencyTracker::new(clock.now()),
         leaderless: Leaderless::default(),
         foreign_data: ForeignDataLog::default(),
+        absent_voters: AbsentVoters::default(),
+        first_znode: FirstZnode::default(),
         lineage,
         timer: Timer::default(),
         counter_warnings: CounterWarnings::default(),
@@ -151,6 +157,10 @@ fn offer_abilities(server: &mut Server<SharedTree>, cfg: &ZooCfg, snapshot: Zxid
     if cfg.storage.force_sync {
         server.enable_position_reports();
     }
+    // Otherwise only the mark in `dataDir` can have told of a loss.
+    if cfg.storage.autocreate.is_none() {
+        server.rule_out_missing_disk();
+    }
 }
 
 /// The core's server, and everything else that only the owner thread uses.
@@ -166,6 +176,8 @@ struct Owner<'a> {
     latency: LatencyTracker,
     leaderless: Leaderless,
     foreign_data: ForeignDataLog,
+    absent_voters: AbsentVoters,
+    first_znode: FirstZnode,
     lineage: LineageWriter,
     timer: Timer,
     counter_warnings: CounterWarnings,
@@ -374,6 +386,7 @@ impl Owner<'_> {
         }
         self.leaderless.check(peer, self.outputs.election.as_ref(), now.mono);
         self.foreign_data.check(peer, now.mono);
+        self.absent_voters.check(peer, self.outputs.election.as_ref(), now.mono);
         self.lineage.check(peer, now.mono);
 
         if let Some(recorder) = &mut self.recorder {
@@ -394,6 +407,7 @@ impl Owner<'_> {
         let history = &self.server.peer().state().history;
         self.busy_poll.end_batch(self.server.peer().server_state(), history.after(history.committed()));
         self.readers.flush(&self.server, now.mono);
+        self.first_znode.check(&self.outputs.context, &self.runtime);
         self.room.end_batch(&mut self.server, self.outputs);
         self.defragmenter.end_batch(self.room.findings(), &self.outputs.context.tree);
     }

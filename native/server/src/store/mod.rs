@@ -7,6 +7,7 @@
 //! | [`log`], [`snapshots`], [`epochs`] | Apache's files |
 //! | [`manifest`] | Zebu's record of what these files must contain. `old_markers` reads those of earlier releases. |
 //! | [`new_mark`] | The file that marks a directory as new |
+//! | [`used_mark`] | The file that marks a directory that has had znodes |
 //! | `spare_room` | The file that holds room for commands on a full disk |
 //! | `replace`, [`kept`] | Truncate or replace the data, and set aside what may be its last copy |
 //! | [`operator`] | Commands that change the files of a stopped server |
@@ -41,3 +42,4 @@ pub mod start;
 #[cfg(test)]
 mod tests;
 pub(crate) mod thread;
+pub mod used_mark;

@@ -61,6 +61,8 @@ pub struct Starter {
     pub company: Company,
     /// What empty directories mean.
     pub empty_start: EmptyStart,
+    /// Whether its members come from a reconfiguration, which a quorum has agreed to.
+    pub has_agreed_members: bool,
 }
 
 /// Whether a server has other servers.
@@ -83,6 +85,19 @@ pub enum EmptyStart {
     Intended,
     /// A loss: `db.autocreate` is false.
     Forbidden,
+    /// A loss: the server has noted beside its files that it has had znodes. So its disk is there, and the files won't
+    /// come back with it.
+    AfterZnodes,
+}
+
+impl EmptyStart {
+    /// Whether a server with empty directories may not begin a new tree.
+    pub fn is_loss(self) -> bool {
+        match self {
+            EmptyStart::Possible | EmptyStart::Intended => false,
+            EmptyStart::Forbidden | EmptyStart::AfterZnodes => true,
+        }
+    }
 }
 
 /// What a server does with its disk.
@@ -133,8 +148,10 @@ pub enum Refusal {
     OtherOwner(ServerId),
     /// A standalone server has lost data.
     Damaged(Fault),
-    /// A standalone server has no data, and the configuration forbids a first start.
+    /// A standalone server has no data, and may not take this for a first start.
     Empty,
+    /// It was one of several voters, and would now take writes that the others never get.
+    FormerMember,
 }
 
 /// Why the files may lack something that the server has promised or acknowledged.
@@ -178,6 +195,10 @@ pub fn judge(findings: &Findings, starter: Starter) -> Verdict {
         return Verdict::Refuse(Refusal::Misplaced(misplaced));
     }
 
+    if starter.is_alone_by_mistake(&records.manifest.lineage) {
+        return Verdict::Refuse(Refusal::FormerMember);
+    }
+
     match unused::takeover(findings, starter) {
         Takeover::Clear if starter.refuses_empty_start() => return Verdict::Refuse(Refusal::Empty),
         Takeover::Clear => return Verdict::Clear,
@@ -199,7 +220,21 @@ pub fn judge(findings: &Findings, starter: Starter) -> Verdict {
 impl Starter {
     /// An empty member can wait for the data of the others, but a standalone server can't.
     fn refuses_empty_start(self) -> bool {
-        self.company == Company::Standalone && self.empty_start == EmptyStart::Forbidden
+        self.company == Company::Standalone && self.empty_start.is_loss()
+    }
+
+    /// Whether a member of an ensemble is started without the others, and nothing shows that this is meant.
+    pub fn is_alone_by_mistake(self, lineage: &Lineage) -> bool {
+        // Without a configuration, the members are unknown.
+        let is_known = self.id.is_some();
+        is_known
+            && lineage.is_of_member()
+            && match self.company {
+                Company::Standalone => true,
+                // One of two may go on alone, since the other is no quorum without it.
+                Company::OnlyVoter => !self.has_agreed_members && !lineage.was_one_of_two(),
+                Company::OtherVoters => false,
+            }
     }
 }
 
@@ -255,7 +290,7 @@ fn load(records: &Records, history: Readable, epochs: Epochs, starter: Starter) 
         integrity = match starter.empty_start {
             EmptyStart::Possible => DiskIntegrity::Empty,
             EmptyStart::Intended => DiskIntegrity::Intact,
-            EmptyStart::Forbidden => DiskIntegrity::Lost { known: Zxid::ZERO },
+            EmptyStart::Forbidden | EmptyStart::AfterZnodes => DiskIntegrity::Lost { known: Zxid::ZERO },
         };
     }
 

@@ -7,7 +7,7 @@ const MEMBER: Starter = starter(Company::OtherVoters);
 const CLAIM: Claim = Claim { owner: Some(ServerId(1)), data_set: Some(DataSetId(7)), is_one_of_two: true };
 
 const fn starter(company: Company) -> Starter {
-    Starter { id: Some(ServerId(1)), company, empty_start: EmptyStart::Possible }
+    Starter { id: Some(ServerId(1)), company, empty_start: EmptyStart::Possible, has_agreed_members: false }
 }
 
 fn at(epoch: i64, counter: u32) -> Zxid {
@@ -29,7 +29,7 @@ fn used() -> Findings {
         accepted: Some(written(2, 1)),
         current: Some(written(2, 2)),
         required: Some(Required::only(at(2, 9))),
-        lineage: "log=200000009,200000009 replicated=1".parse().unwrap(),
+        lineage: "log=200000009,200000009".parse().unwrap(),
         ..Manifest::default()
     };
     let records = Records {
@@ -193,4 +193,27 @@ fn no_server_starts_in_the_middle_of_a_command() {
     for starter in [ALONE, MEMBER] {
         assert_eq!(judge(&findings, starter), Verdict::Refuse(Refusal::Unfinished("zebu data reset".into())));
     }
+}
+
+#[test]
+fn a_former_member_starts_alone_only_if_that_is_meant() {
+    let mut findings = used();
+    findings.records.manifest.lineage = "log=200000009,200000009 replicated=1".parse().unwrap();
+    let only_voter = starter(Company::OnlyVoter);
+    for starter in [ALONE, only_voter] {
+        assert_eq!(judge(&findings, starter), Verdict::Refuse(Refusal::FormerMember));
+    }
+    for starter in [MEMBER, Starter { has_agreed_members: true, ..only_voter }, Starter { id: None, ..ALONE }] {
+        assert_eq!(integrity(&findings, starter), DiskIntegrity::Intact);
+    }
+
+    findings.records.manifest.lineage.depart(Epoch(2), Epoch(2));
+    assert_eq!([ALONE, only_voter].map(|starter| integrity(&findings, starter)), [DiskIntegrity::Intact; 2]);
+}
+
+#[test]
+fn a_server_that_has_had_znodes_begins_no_empty_tree() {
+    let [alone, member] = [ALONE, MEMBER].map(|starter| Starter { empty_start: EmptyStart::AfterZnodes, ..starter });
+    assert_eq!(judge(&empty(), alone), Verdict::Refuse(Refusal::Empty));
+    assert!(integrity(&empty(), member).is_lost());
 }

@@ -263,7 +263,10 @@ impl PeerState {
 
         let mut voters = self.without_rolled_back(supporters);
         voters.retain(|voter| !self.still_observes(*voter));
-        if !self.members.has_quorum(&voters) || !self.covers_shorter_lists(&voters) {
+        if !self.members.has_quorum(&voters)
+            || !self.covers_shorter_lists(&voters)
+            || self.witness_of_growth().is_some()
+        {
             return false;
         }
 

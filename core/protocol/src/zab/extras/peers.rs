@@ -148,6 +148,7 @@ impl Peer {
         self.state.record_disk_of(from);
         self.record_position_of(from);
         self.on_lineage(received, was_foreign, cx);
+        self.notice_growth(received, cx);
         self.on_member_list(received, cx);
         self.restart_outdated_election(cx);
         self.wait_for_newcomer(from, progress, cx.now.mono);

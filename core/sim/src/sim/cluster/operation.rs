@@ -126,7 +126,10 @@ impl Cluster {
                 process.disk.media.manifest = None;
             }
             Operation::KeepManifest => process.keeps_manifest = true,
-            Operation::Accept => process.disk.media.accept(process.rng.next_u64()),
+            Operation::Accept => {
+                let is_alone = process.is_configured_alone();
+                process.disk.media.accept(process.rng.next_u64(), is_alone);
+            }
             Operation::Backup => self.backup = restored_directory(process).map(Box::new),
             Operation::Restore => self.restore(index),
         }

@@ -110,8 +110,9 @@ impl Media {
         }
     }
 
-    /// Makes the files count as complete, as `zebu data accept` does. Damaged records stay damaged.
-    pub fn accept(&mut self, seed: u64) {
+    /// Makes the files count as complete, as `zebu data accept` does. Damaged records stay damaged. `is_alone` says
+    /// whether the server's configuration has no other voter.
+    pub fn accept(&mut self, seed: u64, is_alone: bool) {
         let last = self.last();
         // With the epoch of a history that it has lost, the server would win an election against one that has more.
         if self.lost_data || last < self.floor() {
@@ -120,6 +121,9 @@ impl Media {
 
         self.lost_data = false;
         self.lineage.renew_disk_id(seed);
+        if is_alone && self.lineage.is_of_member() {
+            self.lineage.depart(self.accepted, self.current);
+        }
         if let Some(manifest) = &mut self.manifest {
             manifest.required.end_at(last);
             manifest.is_copying = false;

@@ -225,6 +225,11 @@ impl Process {
         self.disk.media.members = None;
     }
 
+    /// Whether an operator has given it a configuration without other voters.
+    pub fn is_configured_alone(&self) -> bool {
+        self.own_config.as_ref().is_some_and(|members| members.voters().eq([self.id]))
+    }
+
     /// When its server wants a tick.
     pub fn timer(&self) -> Option<Instant> {
         if self.paused { None } else { self.deadline }

@@ -18,7 +18,7 @@ pub(super) enum Beginning {
     WithData(DiskIntegrity),
     /// Without its data, since a part is lost.
     WithoutData(DiskIntegrity),
-    /// Not at all: it is standalone, and has lost data.
+    /// Not at all: it is standalone and has lost data, or it is a former member that is alone by mistake.
     Refused,
 }
 
@@ -33,8 +33,12 @@ impl ServerDriver<'_> {
 
         let process = &mut self.processes[self.index];
         let findings = Findings { records: records(process, newest_snapshot, history), history };
-        let starter =
-            Starter { id: Some(process.id), company: company(process, config), empty_start: EmptyStart::Possible };
+        let starter = Starter {
+            id: Some(process.id),
+            company: company(process, config),
+            empty_start: EmptyStart::Possible,
+            has_agreed_members: config.reconfig.is_enabled() && config.ensemble.version() != 0,
+        };
 
         match judge(&findings, starter) {
             Verdict::Load(load) => {

@@ -42,6 +42,7 @@ use peer::{Deliver, KEEPALIVE_TIMEOUT, Peer, Rules};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 use stranger::MemberList;
 use tokio::net::TcpStream;
 use tokio::task::{AbortHandle, JoinSet};
@@ -154,6 +155,7 @@ impl Election {
             me: cfg.id,
             initial: Arc::new(Mutex::new(initial_message(cfg.id, own))),
             client_ports: client_ports(cfg),
+            secrets: cfg.session_secrets.clone(),
             members: Arc::default(),
             connect_timeout: cfg.timeouts.connect_timeout,
             preference: cfg.ip_preference,
@@ -201,6 +203,14 @@ impl Election {
         if let Some(peer) = self.peers.get(id) {
             peer.call_now();
         }
+    }
+
+    /// Connects to a peer if it has no connection, and its port accepts one within `limit`. A peer that is down leaves no
+    /// trace, and delays no other call.
+    pub fn call_if_listening(&self, id: ServerId, limit: Duration) {
+        let Some(peer) = self.peers.get(id).filter(|peer| !peer.is_connected()) else { return };
+        let preference = self.peers.rules.preference;
+        self.peers.runtime.spawn(task::boxed(async move { peer.call_if_listening(preference, limit).await }));
     }
 
     /// The host where a peer was reached, if it differs from the configured one.
@@ -351,7 +361,7 @@ async fn greet(stream: TcpStream, remote: SocketAddr, peers: &Peers) -> Result<(
         ));
     }
     debug!("election port: connected with server {from} at {remote}");
-    peer.keep(channel, peers.deliver.clone());
+    peer.keep(channel, rules.clone(), peers.deliver.clone());
     Ok(())
 }
 
@@ -579,7 +589,7 @@ mod tests {
         assert!(matches!(input, Some(Input::ElectionConnected { .. })), "{input:?}");
         assert!(why_silent().starts_with("it accepts connections but does not respond"));
 
-        stream.write_all(&trailer::encode(&note(7), ClientPorts::default())).await.expect("sent");
+        stream.write_all(&trailer::encode(&note(7), ClientPorts::default(), &[])).await.expect("sent");
         hear(&mut heard, (1, 7)).await;
         assert!(why_silent().starts_with("it has stopped responding"));
     }

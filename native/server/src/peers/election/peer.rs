@@ -7,6 +7,7 @@ use super::address::{ElectionAddress, KnownAddresses, Unreachable};
 use super::reach::Reach;
 use super::stranger::MemberList;
 use super::trailer;
+use crate::config_file::SessionSecrets;
 use crate::net::listen;
 use crate::net::refusals::Refusals;
 use crate::peers::channel::{Channel, Reader, Writer};
@@ -82,6 +83,8 @@ pub struct Rules {
     pub initial: Arc<Mutex<Bytes>>,
     /// The client ports of this server, which it tells with each notification.
     pub client_ports: ClientPorts,
+    /// Its session secrets, whose fingerprints it tells too.
+    pub secrets: SessionSecrets,
     /// The members, as this server lists them.
     pub members: Arc<Mutex<MemberList>>,
     /// How long a connection attempt may take.
@@ -246,7 +249,7 @@ impl Peer {
 
     /// Sends a notification. It replaces a waiting one.
     pub fn notify(&self, note: &Notification, rules: &Rules) {
-        let marked = |note: &Notification| trailer::encode(note, rules.client_ports);
+        let marked = |note: &Notification| trailer::encode(note, rules.client_ports, &rules.secrets.announced());
         let mut slot = self.slot.lock();
         let looks = note.state == ServerState::Looking;
         // Suppose that the peer has noticed the loss of the leader first. The core has ignored its vote, and the peer
@@ -353,6 +356,19 @@ impl Peer {
         self.wake.notify_one();
     }
 
+    /// Whether there is a connection.
+    pub fn is_connected(&self) -> bool {
+        self.slot.lock().connection.is_some()
+    }
+
+    /// Opens a connection, if the listed address accepts one within `limit`.
+    pub async fn call_if_listening(&self, preference: IpPreference, limit: Duration) {
+        let listed = self.addresses.lock().listed.clone();
+        if listed.connect(preference, limit).await.is_ok() {
+            self.call_now();
+        }
+    }
+
     /// Replaces its connection.
     pub fn reconnect(&self) {
         let mut slot = self.slot.lock();
@@ -418,7 +434,7 @@ impl Peer {
             match self.call(&rules).await {
                 Ok(channel) if self.id < rules.me => {
                     debug!("election port: connected to server {}", self.id);
-                    self.keep(channel, deliver.clone());
+                    self.keep(channel, rules.clone(), deliver.clone());
                 }
                 // The peer has the larger id, so it opens the lasting connection. This call only asked it to do so.
                 Ok(channel) => {
@@ -569,7 +585,7 @@ impl Peer {
     }
 
     /// Uses a new connection instead of the current one.
-    pub fn keep(self: &Arc<Self>, channel: Channel, deliver: Arc<Deliver>) {
+    pub fn keep(self: &Arc<Self>, channel: Channel, rules: Rules, deliver: Arc<Deliver>) {
         let Channel { reader, writer, received, remote } = channel;
         let remote = remote.map(|address| address.ip().to_canonical());
         // After a refusal, only a notification shows that the peer accepts this server.
@@ -595,7 +611,7 @@ impl Peer {
         let task = task::spawn(async move {
             let pulse = Pulse { heard: Mutex::new(since), asked: Mutex::new(since), wake: Notify::new() };
             let ended = tokio::select! {
-                ended = peer.receive(number, reader, received, deliver, &pulse) => ended,
+                ended = peer.receive(number, reader, received, &rules, deliver, &pulse) => ended,
                 ended = peer.send(writer, &woken, &pulse) => ended,
                 () = peer.stops_responding(&pulse) => Err("it does not respond".into()),
             };
@@ -639,6 +655,7 @@ impl Peer {
         number: u64,
         mut read: Reader,
         mut buf: BytesMut,
+        rules: &Rules,
         deliver: Arc<Deliver>,
         pulse: &Pulse,
     ) -> Result<(), String> {
@@ -651,6 +668,7 @@ impl Peer {
                 if payload.is_empty() {
                     return Err("it sent an empty message".into());
                 }
+                self.compare_secrets(&payload, rules);
                 self.on_message(number, payload, &*deliver);
             }
 
@@ -664,6 +682,18 @@ impl Peer {
                 }
                 Err(e) => return Err(e.to_string()),
             }
+        }
+    }
+
+    /// A member without this server's secret would tell its clients that their sessions have expired.
+    fn compare_secrets(&self, payload: &[u8], rules: &Rules) {
+        let must_yield = trailer::session_secrets(payload).is_some_and(|theirs| rules.secrets.must_yield_to(theirs));
+        if must_yield && rules.members.lock().0.contains_key(&self.id) && rules.secrets.give_up() {
+            warn!(
+                "server {} lacks this server's session secret, so this server hands out Apache's passwords, and sessions \
+                 can be taken over by their id. To give all servers one secret, see \"Session secret\" in docs/security.md",
+                self.id
+            );
         }
     }
 

@@ -7,6 +7,7 @@ use crate::store::dir::{Dirs, Folders};
 use crate::store::manifest::{self, Manifest};
 use crate::store::replace::install;
 use crate::store::spare_room;
+use crate::store::used_mark::UsedMark;
 use crate::store::{epochs, kept, snapshots};
 use crate::support::files::{self, FileError};
 use std::path::{Path, PathBuf};
@@ -141,6 +142,7 @@ impl Replacement {
         let (mut next, kept) = self.set_aside(command, Zxid::ZERO)?;
 
         epochs::remove(&self.folders().snapshots)?;
+        UsedMark::of(files::folder_of(&self.folders().snapshots)).remove()?;
         if purpose == Purpose::NewTree {
             self.folders().new_mark().write()?;
         }

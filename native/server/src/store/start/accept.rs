@@ -40,6 +40,8 @@ pub struct Acceptance {
     pub damage: Option<String>,
     /// The server to which the folders have belonged, if that is another one.
     pub other_owner: Option<ServerId>,
+    /// Whether the server was a member of an ensemble, and is to go on alone.
+    pub leaves_ensemble: bool,
     /// Whether the log is one that a restore didn't see, and will be applied to the restored data.
     pub keeps_log_after_restore: bool,
     /// The last transaction that the server will have.
@@ -86,6 +88,7 @@ impl Acceptance {
         Ok(Acceptance {
             damage,
             other_owner: records.other_owner(cfg.id),
+            leaves_ensemble: cfg.starter().is_alone_by_mistake(&records.manifest.lineage),
             keeps_log_after_restore: records.log_before_restore().is_some(),
             last,
             missing_upto: (had > last).then_some(had),
@@ -99,7 +102,8 @@ impl Acceptance {
     /// Whether a start would find nothing wrong.
     pub fn has_no_finding(&self) -> bool {
         let is_normal = self.records.manifest.state == State::Normal;
-        is_normal && self.damage.is_none() && self.other_owner.is_none() && !self.keeps_log_after_restore
+        let is_own = self.other_owner.is_none() && !self.leaves_ensemble;
+        is_normal && is_own && self.damage.is_none() && !self.keeps_log_after_restore
     }
 
     /// Whether files will be cut or removed, after they were set aside.
@@ -117,7 +121,7 @@ impl Acceptance {
         install::resume(folders)?;
 
         // The operator has accepted an empty tree, which a server without other voters must then be allowed to begin.
-        if self.last == Zxid::ZERO && !cfg.autocreate && cfg.company != Company::OtherVoters {
+        if self.last == Zxid::ZERO && cfg.starter().empty_start.is_loss() && cfg.company != Company::OtherVoters {
             cfg.mark.write()?;
         }
 
@@ -132,6 +136,10 @@ impl Acceptance {
         }
 
         let Recorded { accepted, current } = self.write_epochs()?;
+        if self.leaves_ensemble {
+            let [accepted, current] = [accepted, current].map(|recorded| recorded.map_or(Epoch(0), |it| it.epoch));
+            next.lineage.depart(accepted, current);
+        }
         next.accepted = accepted;
         next.current = current;
         next.state = State::Normal;

@@ -3,6 +3,7 @@
 use super::survey::DiskSurvey;
 use crate::store::dir::Folders;
 use crate::store::log::reader::ReadError;
+use crate::store::used_mark::UsedMark;
 use crate::support::files;
 use std::fmt;
 use std::path::Path;
@@ -103,16 +104,28 @@ impl DiskSurvey {
                  is. Or restore a backup with `zebu restore --replace FILE {config}`",
                 self.describe(fault)
             ),
+            Refusal::FormerMember => format!(
+                "{snapshots}: this is the data of a member of an ensemble, but {config} has no other voter. This server \
+                 would take writes that the ensemble never gets. Put its server.N lines or its dynamicConfigFile back \
+                 (in a container: ZOO_SERVERS). If it should go on alone, stop the others for good, and run `zebu data \
+                 accept {config}`"
+            ),
             Refusal::Empty => explain_empty(files::folder_of(&self.folders.snapshots), config),
         }
     }
 }
 
 fn explain_empty(data_dir: &Path, config: ConfigWord<'_>) -> String {
-    let found = if data_dir.exists() { "there is no data" } else { "the directory does not exist" };
+    let found = if UsedMark::of(data_dir).exists() {
+        "there is no data, but this server has had znodes"
+    } else if data_dir.exists() {
+        "there is no data, and db.autocreate is false"
+    } else {
+        "the directory does not exist, and db.autocreate is false"
+    };
     format!(
-        "{}: {found}, and db.autocreate is false. If its disk is not mounted, mount it. If the data was moved, or the \
-         path is mistyped, correct dataDir in {config}. {}",
+        "{}: {found}. If its disk is not mounted, mount it. If the data was moved, or the path is mistyped, correct \
+         dataDir in {config}. {}",
         data_dir.display(),
         ways_to_get_data(config)
     )

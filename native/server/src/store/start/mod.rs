@@ -19,6 +19,7 @@ use crate::platform::page_cache;
 use crate::store::dir::{DirError, Dirs, Folders};
 use crate::store::manifest::keeper::ManifestKeeper;
 use crate::store::new_mark::NewMark;
+use crate::store::used_mark::UsedMark;
 use crate::support::files::{self, FileError, ReadAhead};
 use explain::ConfigWord;
 use repair::PendingRepair;
@@ -52,10 +53,14 @@ pub struct StartCfg {
     pub id: ServerId,
     /// Whether it has other servers.
     pub company: Company,
-    /// `db.autocreate`.
-    pub autocreate: bool,
+    /// Whether its members come from a reconfiguration.
+    pub has_agreed_members: bool,
+    /// `db.autocreate`, if it is set.
+    pub autocreate: Option<bool>,
     /// The mark of new directories.
     pub mark: NewMark,
+    /// The mark of a directory that has had znodes.
+    pub used: UsedMark,
     /// Which files it accepts.
     pub recovery: RecoveryCfg,
     /// The `zoo.cfg`, for the commands in messages.
@@ -76,7 +81,9 @@ impl StartCfg {
         StartCfg {
             id: cfg.id,
             company,
+            has_agreed_members: cfg.reconfig.is_enabled() && cfg.ensemble.version() != 0,
             autocreate: cfg.storage.autocreate,
+            used: UsedMark::of(&cfg.data_dir),
             mark: NewMark::of(&cfg.data_dir, &cfg.data_log_dir),
             recovery: cfg.storage.recovery,
             file: cfg.file.clone(),
@@ -85,12 +92,13 @@ impl StartCfg {
 
     /// What the core needs to know for its verdict.
     pub fn starter(&self) -> Starter {
-        let empty_start = match self.mark.meaning() {
-            Some(meaning) => meaning,
-            None if self.autocreate => EmptyStart::Possible,
-            None => EmptyStart::Forbidden,
+        let empty_start = match (self.mark.meaning(), self.autocreate) {
+            (Some(meaning), _) => meaning,
+            (None, Some(false)) => EmptyStart::Forbidden,
+            (None, None) if self.used.exists() => EmptyStart::AfterZnodes,
+            (None, None | Some(true)) => EmptyStart::Possible,
         };
-        Starter { id: Some(self.id), company: self.company, empty_start }
+        Starter { id: Some(self.id), company: self.company, empty_start, has_agreed_members: self.has_agreed_members }
     }
 
     /// The `zoo.cfg` as a word of a command.
@@ -109,11 +117,11 @@ pub fn require_folders(cfg: &ZooCfg) -> Result<(), StartError> {
         Dirs::require(&cfg.data_dir, &cfg.data_log_dir)?;
     }
     let folders = Folders::of(&cfg.data_dir, &cfg.data_log_dir);
-    if cfg.storage.autocreate || folders.each().all(Path::exists) {
+    let cfg = StartCfg::of(cfg);
+    if (cfg.autocreate != Some(false) && !cfg.used.exists()) || folders.each().all(Path::exists) {
         return Ok(());
     }
 
-    let cfg = StartCfg::of(cfg);
     let survey = DiskSurvey::of(&folders, cfg.recovery, ReadAhead::On)?;
     match judge(&survey.findings, cfg.starter()) {
         Verdict::Refuse(refusal) => Err(StartError::Refused(survey.explain(&refusal, cfg.config_word()))),
@@ -155,6 +163,10 @@ pub(crate) fn start(
     let started = match judge(&survey.findings, cfg.starter()) {
         Verdict::Refuse(refusal) => return Err(StartError::Refused(survey.explain(&refusal, cfg.config_word()))),
         Verdict::Clear => {
+            // It begins as a new server, so it may found an ensemble with others like it.
+            if cfg.starter().empty_start.is_loss() {
+                cfg.mark.write()?;
+            }
             clear::clear(survey, cfg.id)?;
             return start(folders, cfg, metrics, make_room);
         }

@@ -53,7 +53,9 @@ struct Disk {
 
 fn cfg(company: Company) -> StartCfg {
     let recovery = RecoveryCfg::default();
-    StartCfg { id: ServerId(1), company, autocreate: true, mark: Default::default(), recovery, file: "zoo.cfg".into() }
+    let (mark, used) = Default::default();
+    let file = "zoo.cfg".into();
+    StartCfg { id: ServerId(1), company, has_agreed_members: false, autocreate: None, mark, used, recovery, file }
 }
 
 impl Disk {

@@ -2,7 +2,7 @@
 
 use super::*;
 
-const LINEAGE: &str = "log=300000003,300000003 current=3 tree=0 disk=1,abc replicated=1";
+const LINEAGE: &str = "log=300000003,300000003 current=3 tree=0 disk=1,abc";
 
 fn put(dir: &Path, name: &str, lines: &str) {
     fs::write(dir.join(name), files::with_checksum(lines)).expect("written");

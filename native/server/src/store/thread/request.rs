@@ -4,6 +4,7 @@ use crate::store::thread::snapshot_thread::Written;
 use crate::support::files::FileError;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::LazyLock;
 use tokio::sync::oneshot;
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::lineage::RESTORED_COUNTER;
@@ -81,6 +82,6 @@ pub fn restored_zxid(epoch: Epoch) -> Zxid {
 
 /// Whether a tree has only the built-in znodes, without data.
 pub fn is_empty(tree: &Tree) -> bool {
-    let new = Tree::new();
-    tree.len() == new.len() && tree.stat("/").is_none_or(|root| root.data_length == 0)
+    static BUILT_IN: LazyLock<usize> = LazyLock::new(|| Tree::new().len());
+    tree.len() == *BUILT_IN && tree.stat("/").is_none_or(|root| root.data_length == 0)
 }

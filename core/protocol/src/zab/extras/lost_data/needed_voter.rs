@@ -24,6 +24,11 @@ fn can_tie(ensemble: &Ensemble) -> bool {
 }
 
 impl Peer {
+    /// The driver knows that the disk is there.
+    pub(crate) fn rule_out_missing_disk(&mut self) {
+        self.state.misses_its_disk = false;
+    }
+
     /// Returns whether this server has just got its vote back. Running members get the time to show their data first.
     pub(in crate::zab) fn review_lost_vote(&mut self, now: Instant) -> bool {
         let state = &mut self.state;

@@ -53,6 +53,10 @@ impl PeerState {
         if !self.has_same_data(info) || !list.has_quorum(&voters) {
             return false;
         }
+        // So is that of an old copy from before the growth, which elects nobody any more.
+        if self.lineage.as_ref().is_some_and(|own| own.identity.has_outgrown(&info.lineage.identity)) {
+            return false;
+        }
         voters.iter().any(|voter| !list.is_voter(*voter))
     }
 

@@ -5,4 +5,5 @@
 
 pub(super) mod future_member;
 mod member_lists;
+mod outgrown;
 mod reconfig;

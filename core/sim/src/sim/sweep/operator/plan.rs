@@ -426,6 +426,10 @@ impl Planner {
     fn configure(&mut self, server: ServerId, list: MemberList) {
         let standalone = list.ids().count() == 1 && !self.reconfig && self.rng.below(2) == 0;
         self.operate(server, if standalone { Operation::Standalone } else { Operation::Configure(list.clone()) });
+        // Otherwise it would take the lack of members for a mistake.
+        if standalone && self.was_replicated {
+            self.operate(server, Operation::Accept);
+        }
         self.lists.insert(server, list);
     }
 

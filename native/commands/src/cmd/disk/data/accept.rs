@@ -61,6 +61,11 @@ fn describe(plan: &Acceptance, start: &StartCfg) -> Vec<String> {
     if let Some(owner) = plan.other_owner {
         lines.push(format!("found: the data of server {owner}, which server {} takes over", start.id));
     }
+    if plan.leaves_ensemble {
+        let what = "found: the data of a member, which goes on alone. It may lack the last writes of its ensemble, and \
+                    the other members must stay stopped";
+        lines.push(what.into());
+    }
     if plan.keeps_log_after_restore {
         lines.push("found: a log that the restore didn't see, which is applied to the restored data".into());
     }
@@ -108,6 +113,7 @@ fn facts(plan: &Acceptance) -> Value {
     json!({
         "damage": plan.damage,
         "otherOwner": plan.other_owner.map(|owner| owner.0),
+        "leavesEnsemble": plan.leaves_ensemble,
         "last": show::hex(plan.last),
         "missingUpTo": plan.missing_upto.map(show::hex),
         "lossUnknown": plan.is_loss_unknown,

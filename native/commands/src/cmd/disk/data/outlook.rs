@@ -101,7 +101,12 @@ impl Server {
     fn starter(&self) -> Starter {
         match self {
             Server::Configured(cfg) => cfg.starter(),
-            Server::Unknown(_) => Starter { id: None, company: Company::Standalone, empty_start: EmptyStart::Possible },
+            Server::Unknown(_) => Starter {
+                id: None,
+                company: Company::Standalone,
+                empty_start: EmptyStart::Possible,
+                has_agreed_members: false,
+            },
         }
     }
 

@@ -9,7 +9,7 @@ use serde_json::json;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use zebu_protocol::id::ServerId;
-use zebu_protocol::recovery::verdict::{Company, EmptyStart};
+use zebu_protocol::recovery::verdict::Company;
 use zebu_server::config_file::{Endpoints, JavaArgs, ZooCfg};
 use zebu_server::run::reset::find_source;
 use zebu_server::store::dir::Folders;
@@ -126,7 +126,7 @@ fn next_step(args: &Args) -> String {
     };
 
     let starter = cfg.starter();
-    if starter.empty_start == EmptyStart::Forbidden && starter.company != Company::OtherVoters {
+    if starter.empty_start.is_loss() && starter.company != Company::OtherVoters {
         return format!(
             "the server is empty, and has nobody to copy data from. {}",
             ways_to_get_data(cfg.config_word())
