@@ -1,8 +1,6 @@
 # Three servers on one host. In this folder, run: docker compose up --detach --wait
 # Clients connect to 127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183.
-#
-# To protect sessions with a secret, create the file session-secret (see docs/installation.md). Then uncomment the lines
-# that have no space after the #.
+# The first server that starts makes the session secret in the volume `secrets`.
 name: zebu
 
 x-server: &server
@@ -19,11 +17,9 @@ x-server: &server
     interval: 10s
     timeout: 5s
     start_period: 10m
-  #secrets: [session-secret]
 
 x-environment: &environment
   ZOO_SERVERS: server.1=zoo1:2888:3888;2181 server.2=zoo2:2888:3888;2181 server.3=zoo3:2888:3888;2181
-  #ZOO_CFG_EXTRA: sessionSecretFile=/run/secrets/session-secret
 
 services:
   zoo1:
@@ -37,7 +33,7 @@ services:
       <<: *environment
       ZOO_MY_ID: "1"
     ports: ["127.0.0.1:2181:2181"]
-    volumes: ["data1:/data", "datalog1:/datalog"]
+    volumes: ["data1:/data", "datalog1:/datalog", "secrets:/secrets"]
 
   zoo2:
     <<: *server
@@ -46,7 +42,7 @@ services:
       <<: *environment
       ZOO_MY_ID: "2"
     ports: ["127.0.0.1:2182:2181"]
-    volumes: ["data2:/data", "datalog2:/datalog"]
+    volumes: ["data2:/data", "datalog2:/datalog", "secrets:/secrets"]
 
   zoo3:
     <<: *server
@@ -55,7 +51,7 @@ services:
       <<: *environment
       ZOO_MY_ID: "3"
     ports: ["127.0.0.1:2183:2181"]
-    volumes: ["data3:/data", "datalog3:/datalog"]
+    volumes: ["data3:/data", "datalog3:/datalog", "secrets:/secrets"]
 
 volumes:
   data1:
@@ -64,5 +60,4 @@ volumes:
   datalog2:
   data3:
   datalog3:
-
-#secrets: {session-secret: {file: ./session-secret}}
+  secrets:

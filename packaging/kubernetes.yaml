@@ -1,8 +1,8 @@
 # Three servers. Set the image below, then run: kubectl apply --filename kubernetes.yaml
 # Clients connect to zebu:2181. Before you change the number of servers, read docs/installation.md.
 #
-# To protect sessions with a secret, create the Secret zebu-session. Then uncomment the lines that have no space after
-# the #.
+# Before that, create the servers' session secret. A manifest can't make one:
+#   kubectl create secret generic zebu-session --from-literal session-secret="$(openssl rand -hex 32)"
 apiVersion: v1
 kind: Service
 metadata:
@@ -101,7 +101,6 @@ spec:
             # For a while, the name of a new pod may still have its old address.
             - name: ZOO_CFG_EXTRA
               value: quorumListenOnAllIPs=true
-                #sessionSecretFile=/etc/zebu-session/session-secret
           ports:
             - {name: client, containerPort: 2181}
             - {name: quorum, containerPort: 2888}
@@ -146,10 +145,10 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: conf, mountPath: /conf}
-            #- {name: session, mountPath: /etc/zebu-session, readOnly: true}
+            - {name: session, mountPath: /secrets, readOnly: true}
       volumes:
         - {name: conf, emptyDir: {}}
-        #- {name: session, secret: {secretName: zebu-session, defaultMode: 0440}}
+        - {name: session, secret: {secretName: zebu-session, defaultMode: 0440, optional: true}}
   volumeClaimTemplates:
     - metadata:
         name: data

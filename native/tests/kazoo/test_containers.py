@@ -34,9 +34,8 @@ OTHER_IMAGES = {
 }
 
 
-def documents(name, with_secret):
-    text = (PACKAGING / name).read_text()
-    return list(yaml.safe_load_all(re.sub(r"(?m)^( *)#(?=\S)", r"\1", text) if with_secret else text))
+def documents(name):
+    return list(yaml.safe_load_all((PACKAGING / name).read_text()))
 
 
 def wait_for_probe(container, probe):
@@ -124,7 +123,11 @@ class OneContainer(OneContainerTest):
             file.unlink()
         (data / "version-2/snapshot.100000003.tmp").touch()
         (data / "from-memory.100000003.snapshot").touch()
+        self.expect_refusal("this server has had znodes", code=3)
+
+        self.run_command("data", "reset", "--new", "/etc/zebu/zoo.cfg")
         self.run_once("create", "/gone")
+        self.assertIn("session secret fingerprints", self.server.log.read_text())
 
     def test_the_operator_backs_up_protected_znodes(self):
         self.server.mount("/data")
@@ -378,13 +381,12 @@ class OtherImages(OneContainerTest):
 
 class Compose(ContainerTest):
     def test_the_services_are_one_ensemble_and_survive_the_loss_of_the_leader(self):
-        services = documents("compose.yaml", with_secret=True)[0]["services"]
+        services = documents("compose.yaml")[0]["services"]
         containers = self.create(list(services))
         for container, service in zip(containers.servers.values(), services.values(), strict=True):
             container.environment = service["environment"]
             for name, path in (volume.split(":") for volume in service["volumes"]):
                 container.mount(path, containers[1].folder / f"volume-{name}")
-            container.mount_text(f"/run/secrets/{service['secrets'][0]}", SECRET)
         health = services["zoo1"]["healthcheck"]["test"][1:]
 
         containers[1].start()
@@ -392,6 +394,8 @@ class Compose(ContainerTest):
         self.assertFalse(containers[1].passes(health))
         containers.start().writer.start()
         containers.expect_members(voters((1, 2, 3)))
+        logs = [container.log.read_text() for container in containers.running()]
+        self.assertEqual(len({re.search(r"session secret fingerprints: (\w+)", log)[1] for log in logs}), 1)
 
         leader = containers.leader()
         leader.kill()
@@ -405,7 +409,8 @@ class Compose(ContainerTest):
 
 class StatefulSet(ContainerTest):
     def load(self, with_secret):
-        found = {(d["kind"], d["metadata"]["name"]): d["spec"] for d in documents("kubernetes.yaml", with_secret)}
+        found = {(d["kind"], d["metadata"]["name"]): d["spec"] for d in documents("kubernetes.yaml")}
+        self.has_secret = with_secret
         self.spec = found["StatefulSet", "zebu"]
         (self.template,) = self.spec["template"]["spec"]["containers"]
         self.variables = {entry["name"]: entry.get("value") for entry in self.template["env"]}
@@ -433,7 +438,10 @@ class StatefulSet(ContainerTest):
             if "emptyDir" in volume and path in pod.volumes:
                 shutil.rmtree(pod.volumes[path])
             if "secret" in volume:
-                pod.mount_text(f"{path}/session-secret", SECRET)
+                # Without the optional Secret, the volume is empty and read-only.
+                pod.mount(path).chmod(0o555)
+                if self.has_secret:
+                    (pod.volumes[path] / "session-secret").write_text(SECRET)
             else:
                 pod.mount(path)
         pod.start()

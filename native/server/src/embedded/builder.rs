@@ -3,6 +3,7 @@
 use super::ensemble::{Ensemble, LocalMember};
 use super::error::Error;
 use super::tls_files::TlsFiles;
+use crate::config_file::SessionSecrets;
 use crate::support::files;
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -24,6 +25,8 @@ const DEFAULTS: [(&str, &str); 8] = [
     ("preAllocSize", "1024"),
     ("clientThreads", "1"),
 ];
+
+const SECRET_KEY: &str = "sessionSecretFile";
 
 /// The keys that the user can't set, besides `server.N`. They must differ between the servers, or match the chosen
 /// ports.
@@ -103,9 +106,10 @@ impl EnsembleBuilder {
             self.use_certificates(files);
         }
 
+        let secret = if self.settings.contains_key(SECRET_KEY) { None } else { Some(new_secret()?) };
         let shared = self.shared_lines(&members);
         for (id, member) in (1..).zip(&members) {
-            write_config(id, member, &shared)?;
+            write_config(id, member, &shared, secret.as_deref())?;
         }
         Ensemble::launch(members, tls)
     }
@@ -143,12 +147,22 @@ impl EnsembleBuilder {
     }
 }
 
-/// Writes `myid` and `zoo.cfg`.
-fn write_config(id: usize, member: &LocalMember, shared_lines: &str) -> io::Result<()> {
+/// A test may add a member that lacks it.
+fn new_secret() -> io::Result<String> {
+    SessionSecrets::generate_default().map_err(io::Error::other)
+}
+
+/// Writes `myid`, `zoo.cfg` and the session secret.
+fn write_config(id: usize, member: &LocalMember, shared_lines: &str, secret: Option<&str>) -> io::Result<()> {
     let folder = member.folder.path();
     fs::write(folder.join("myid"), format!("{id}\n"))?;
 
     let mut text = line("dataDir", &folder.to_string_lossy()) + shared_lines;
+    if let Some(secret) = secret {
+        let file = folder.join("session-secret");
+        files::data_options().create_new(true).open(&file)?.write_all(secret.as_bytes())?;
+        text += &line(SECRET_KEY, &file.to_string_lossy());
+    }
     if let Some(secure) = &member.secure {
         let address = secure.address();
         text += &line("secureClientPortAddress", &address.ip().to_string());

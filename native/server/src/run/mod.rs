@@ -5,6 +5,7 @@
 
 mod error;
 mod listeners;
+mod own_secret;
 mod rescue;
 pub mod reset;
 mod tasks;
@@ -102,6 +103,7 @@ impl Prepared {
 
         let metrics = Arc::new(Metrics::new());
         let (dirs, Started { recovered, manifest, repair }) = read_data_in_thread(&cfg, &metrics)?;
+        own_secret::take(&mut cfg).map_err(StartError::File)?;
         let members = open_members(&mut cfg, &manifest, &recovered).map_err(StartError::File)?;
         let ended_sessions = manifest.read(|manifest| manifest.ended_sessions.clone());
         let last_snapshot = LastSnapshot::found(&dirs.folders.snapshots, recovered.snapshot);

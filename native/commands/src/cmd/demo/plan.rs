@@ -1,5 +1,7 @@
 //! Plans what the demo starts: directories, ports, and the `zoo.cfg` of each server.
 
+use crate::setup::files::write_secret;
+use crate::setup::names;
 use std::fs::{self, TryLockError};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -7,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 use std::time::Duration;
 use tokio::net::TcpStream;
+use zebu_server::config_file::SessionSecrets;
 use zebu_server::platform::dir_lock::DirLock;
 use zebu_server::platform::file::{create_dirs, free_space};
 use zebu_server::platform::socket::{allowed_ports, check_free};
@@ -252,6 +255,7 @@ impl Plan {
             create_dirs(&server.dir).map_err(|error| explain_file(&server.dir, &error))?;
         }
         self.check_space()?;
+        self.write_secret()?;
         self.servers.iter().try_for_each(|server| self.write_files(server))
     }
 
@@ -268,7 +272,21 @@ impl Plan {
         }
 
         create_dirs(&server.dir).map_err(|error| explain_file(&server.dir, &error))?;
+        self.write_secret()?;
         self.write_files(server)
+    }
+
+    fn secret_file(&self) -> PathBuf {
+        self.data.join(names::SESSION_SECRET)
+    }
+
+    /// Keeps an earlier secret, so that sessions outlast a restart of the demo.
+    fn write_secret(&self) -> Result<(), String> {
+        if self.secret_file().exists() {
+            return Ok(());
+        }
+        let secret = SessionSecrets::generate_default().map_err(|error| format!("can't make a secret: {error}"))?;
+        write_secret(&self.secret_file(), &secret).map_err(|error| error.to_string())
     }
 
     /// Says where the data is now.
@@ -304,11 +322,13 @@ impl Plan {
             "# `zebu demo` overwrites this file every time it starts.\n\
              tickTime=2000\ninitLimit=10\nsyncLimit=5\n\
              dataDir={}\nclientPort={}\nclientPortAddress={}\n\
-             4lw.commands.whitelist=*\nadmin.checkEveryAcl=false\nadmin.serverPort={}\n",
+             4lw.commands.whitelist=*\nadmin.checkEveryAcl=false\nadmin.serverPort={}\n\
+             sessionSecretFile={}\n",
             escape(&server.dir.to_string_lossy()),
             server.client.port(),
             server.client.ip(),
             server.admin_port,
+            escape(&self.secret_file().to_string_lossy()),
         );
         // On macOS and Windows, the server could open the port beside the other program, and take its connections.
         if server.free_admin_address().is_err() {

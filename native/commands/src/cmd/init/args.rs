@@ -46,8 +46,8 @@ pub struct Args {
     /// Replace the configuration of a stopped server that has no data. The old files are kept in DIR/replaced.TIME.
     #[arg(long)]
     pub(super) replace: bool,
-    /// Create DIR/session-secret, so that sessions can't be taken over by their id. Only for server 1 or a standalone
-    /// server. All servers of the ensemble must be Zebu servers.
+    /// Make a session secret that stays in force even if another member lacks it. Without this option, server 1 or a
+    /// standalone server gets one that is given up then.
     #[arg(long, conflicts_with = "session_secret_file")]
     pub(super) new_session_secret: bool,
     /// Use this copy of the ensemble's session secret. The server reads it at each start.

@@ -131,12 +131,18 @@ fn old_secret(args: &Args, name: &str) -> Option<PathBuf> {
 }
 
 fn add_session_secret(join: &mut JoinFile, args: &Args) -> Result<(), InitError> {
-    let old = old_secret(args, names::SESSION_SECRET);
+    // Like the login, a secret that is in the directory stays.
+    let present = Some(args.dir.join(names::SESSION_SECRET));
+    let present = present.filter(|file| file.exists() && !args.replace && !args.new_session_secret);
+    let old = old_secret(args, names::SESSION_SECRET).or(present);
     let content = if let Some(file) = args.session_secret_file.as_ref().or(old.as_ref()) {
         SessionSecrets::load(file).map_err(|why| InitError::SessionSecret(file.clone(), why))?;
         read(file)?
     } else if args.new_session_secret || args.secure {
         SessionSecrets::generate().map_err(|error| InitError::Random(error.to_string()))?.into()
+    } else if args.id.is_none_or(|id| id == 1) {
+        // The others get it by --join. If they are set up in another way, this server goes without it.
+        SessionSecrets::generate_default().map_err(|error| InitError::Random(error.to_string()))?.into()
     } else {
         join.settings.remove("sessionSecretFile");
         return Ok(());

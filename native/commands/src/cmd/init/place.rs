@@ -17,8 +17,9 @@ use zebu_server::support::user_file::SizeLimit;
 pub const UNFINISHED: &str = "zoo.cfg.unfinished";
 
 /// The entries of the `zoo.cfg` that the packages install.
-const SAMPLE: [(&str, &str); 11] = [
+const SAMPLE: [(&str, &str); 12] = [
     ("dataDir", "/var/lib/zebu"),
+    ("db.autocreate", "false"),
     ("clientPort", "2181"),
     ("maxClientCnxns", "60"),
     ("tickTime", "2000"),
@@ -75,7 +76,7 @@ impl Place {
         let old_data_dir = old.as_ref().and_then(|old| old.get("dataDir")).map(Path::new);
         let owned_like = old_data_dir.into_iter().chain([&*data_dir]).find(|dir| dir.exists()).unwrap_or(&dir).into();
 
-        let old_config = old.filter(|old| !old.entries().eq(SAMPLE));
+        let old_config = old.filter(|old| !is_sample(old));
         let place = Place { has_data: used.is_some(), dir, data_dir, log_dir, owned_like, before, old_config };
         if let Some(data) = used
             && !place.may_keep_data(args)
@@ -105,9 +106,14 @@ fn old_config(dir: &Path, replace: bool) -> Result<(Before, Option<ConfigText>),
     match old {
         old if replace => Ok((Before::Unwanted, old)),
         None => Ok((Before::Nothing, None)),
-        Some(old) if old.entries().eq(SAMPLE) => Ok((Before::Sample, Some(old))),
+        Some(old) if is_sample(&old) => Ok((Before::Sample, Some(old))),
         Some(_) => Err(InitError::Exists(file)),
     }
+}
+
+/// The sample of the packages up to 0.4.0 lacks `db.autocreate`, and an upgrade may keep it.
+fn is_sample(config: &ConfigText) -> bool {
+    config.entries().eq(SAMPLE) || config.entries().eq(SAMPLE.into_iter().filter(|(key, _)| *key != "db.autocreate"))
 }
 
 fn read(file: &Path) -> Result<Option<ConfigText>, FileError> {

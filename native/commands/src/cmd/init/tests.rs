@@ -67,7 +67,7 @@ fn a_server_accepts_the_files() {
         let cfg = load(&dir);
         assert_eq!((cfg.standalone, cfg.id.0, cfg.servers.len()), (members == 1, id, members));
         assert_eq!((cfg.data_dir, cfg.client_port), (dir.join("data"), Some(2181)));
-        assert!(!cfg.storage.autocreate && dir.join("data/initialize").exists());
+        assert!(cfg.storage.autocreate == Some(false) && dir.join("data/initialize").exists());
         assert!(cfg.access.super_digest.is_some() && cfg.access.enforced.is_empty());
     }
 }
