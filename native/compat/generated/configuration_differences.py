@@ -6,6 +6,7 @@ import enum
 class Difference(enum.Enum):
     WRONG_VALUE = "a limit that seems to be set would have no effect"
     NEEDS_VALUE = "`dataDir` and `dataLogDir` would be `/`, and `sessionSecretFile` would protect nothing"
+    EMPTY_PROTECTION = "A protection is off only if the file clearly says so"
     WRONG_CASE = "Apache's server ignores a key with the wrong case"
     BYTE_ORDER_MARK = "Apache's server takes a byte-order mark for a part of the first key"
     INCOMPLETE_ADDRESS = "Other servers can't reach an empty host or the port 0"

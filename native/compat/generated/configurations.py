@@ -26,6 +26,23 @@ NUMBERS = {
 # Apache's server takes these as Java properties.
 PROPERTY_NUMBERS = ("snapCount", "preAllocSize", "globalOutstandingLimit", "maxCnxns", "commitLogCount")
 SWITCHES = ("quorumListenOnAllIPs", "localSessionsEnabled", "syncEnabled", "reconfigEnabled", "portUnification")
+# The switches that must not be empty.
+PROTECTIONS = {
+    "admin.forceHttps",
+    "admin.needClientAuth",
+    "audit.enable",
+    "client.certReload",
+    "digest.enabled",
+    "enforce.auth.enabled",
+    "enforceQuota",
+    "fips-mode",
+    "sessionRequireClientSASLAuth",
+    "sslQuorumReloadCertFiles",
+} | {
+    prefix + name
+    for prefix in ("ssl.", "ssl.quorum.")
+    for name in ("clientHostnameVerification", "crl", "hostnameVerification", "ocsp")
+}
 
 # In these forms, H is a host, Q and E are the ports between servers, C is the client port, and R is the role.
 SERVER_FORMS = ("{H}:{Q}:{E}:{R}", "{H}:{Q}:{E}:{R};{C}", "{H}:{Q}:{E}:{R};0.0.0.0:{C}")
@@ -68,10 +85,11 @@ def oddities() -> Iterator[Oddity]:
 
 
 def empty_values() -> Iterator[Oddity]:
+    differences = dict.fromkeys(("dataDir", "dataLogDir", "sessionSecretFile"), Difference.NEEDS_VALUE)
+    differences |= dict.fromkeys(PROTECTIONS, Difference.EMPTY_PROTECTION)
     for key in documented_keys():
-        is_needed = key in ("dataDir", "dataLogDir", "sessionSecretFile")
         # With some of these, a server would open its default ports.
-        yield Oddity({key: ""}, Difference.NEEDS_VALUE if is_needed else None, is_started=False)
+        yield Oddity({key: ""}, differences.get(key), is_started=False)
 
 
 def numbers() -> Iterator[Oddity]:

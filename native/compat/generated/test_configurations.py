@@ -7,7 +7,7 @@ import os
 
 import pytest
 from configuration_differences import Difference
-from configurations import generate
+from configurations import PROTECTIONS, generate
 from kazoo.exceptions import AuthFailedError
 from manual import documented_keys, is_in_manual
 from parsers import apaches_values, zebus_values
@@ -86,7 +86,7 @@ def test_a_difference_is_in_the_manual_and_still_exists(difference, results):
 
 @pytest.mark.parametrize("program", [*VERSIONS, ZEBU], ids=str)
 def test_a_server_works_with_an_empty_value_for_every_property(program):
-    keys = set(documented_keys()) - FAIL_LATER - {"sessionSecretFile"}
+    keys = set(documented_keys()) - FAIL_LATER - PROTECTIONS - {"sessionSecretFile"}
     with Servers(program, options=[f"-Dzookeeper.{key}=" for key in sorted(keys)]) as servers:
         client = servers.start().client()
         assert client.create("/written") == "/written"
