@@ -46,6 +46,7 @@ pub(super) fn draw(seed: u64, reconfig: bool, manifests: bool) -> Vec<PlanStep> 
     let mut plan = Planner {
         rng: Rng::new(seed).fork(sweep_streams::OPERATOR_PLAN),
         reconfig,
+        manifests,
         members: MemberList::default(),
         lists: BTreeMap::new(),
         running: BTreeSet::new(),
@@ -79,6 +80,7 @@ pub(super) fn draw(seed: u64, reconfig: bool, manifests: bool) -> Vec<PlanStep> 
 struct Planner {
     rng: Rng,
     reconfig: bool,
+    manifests: bool,
     members: MemberList,
     /// What the operator last wrote into each server's configuration.
     lists: BTreeMap<ServerId, MemberList>,
@@ -424,10 +426,11 @@ impl Planner {
     }
 
     fn configure(&mut self, server: ServerId, list: MemberList) {
-        let standalone = list.ids().count() == 1 && !self.reconfig && self.rng.below(2) == 0;
+        let is_edited_to_one = list.ids().count() == 1 && !self.reconfig;
+        let standalone = is_edited_to_one && self.rng.below(2) == 0;
         self.operate(server, if standalone { Operation::Standalone } else { Operation::Configure(list.clone()) });
-        // Otherwise it would take the lack of members for a mistake.
-        if standalone && self.was_replicated {
+        // Otherwise a server whose manifest remembers other members would take their lack for a mistake.
+        if is_edited_to_one && self.was_replicated && self.manifests {
             self.operate(server, Operation::Accept);
         }
         self.lists.insert(server, list);
