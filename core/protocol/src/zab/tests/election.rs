@@ -263,6 +263,25 @@ fn a_leader_that_cannot_be_reached_gets_a_vote_if_there_is_no_other() {
 }
 
 #[test]
+fn a_leader_that_cannot_be_reached_waits_for_other_candidates_in_each_round() {
+    let stands = |round| {
+        let contact = Contact { hears: true, has_quorum: Some(true), ..Contact::default() };
+        Notification { config: contact.attach(""), ..note(ServerState::Looking, 3, (0, Zxid::ZERO), round) }
+    };
+    let mut one = cannot_connect_to_3();
+    one.hear(3, stands(one.peer.round()));
+    one.wait(Duration::from_millis(200));
+    one.wait(Duration::from_millis(200));
+    assert_eq!(one.peer.leader(), Some(ServerId(3)));
+
+    // Server 1 may give it up a moment later than this one.
+    one.step(Input::DialFailed { to: ServerId(3) });
+    one.hear(3, stands(one.peer.round() + 1));
+    assert_eq!(one.peer.server_state(), ServerState::Looking);
+    assert_ne!(one.peer.vote().leader, ServerId(3));
+}
+
+#[test]
 fn a_candidate_without_a_quorum_loses_its_relayed_vote() {
     let mut one = TestPeer::start(ME, Zxid::ZERO, &[]);
     hears_candidate(&mut one, 3, false);

@@ -189,7 +189,9 @@ impl Peer {
     fn best_backed_candidate(&self, now: Instant) -> Option<Vote> {
         let mut candidates = Vec::new();
         for (server, info) in self.state.all_in_contact(now) {
-            if let Some(vote) = self.backed_candidacy(server, info) {
+            if let Some(vote) = self.backed_candidacy(server, info)
+                && !self.is_put_off(server, now)
+            {
                 candidates.push(vote);
             }
         }
@@ -212,6 +214,15 @@ impl Peer {
             None => self.lacks_only_my_vote(vote),
         };
         is_backed.then_some(vote)
+    }
+
+    /// Rule 11: whether the quorum port of `server` has failed, and this round may still find another candidate.
+    ///
+    /// Its followers give it up one after the other. If each voted for it again at once, they would never be free for
+    /// each other at the same time.
+    fn is_put_off(&self, server: ServerId, now: Instant) -> bool {
+        let is_stalled = matches!(&self.role, Role::Looking(Election::Voting(voting)) if voting.stalls_at.is_none());
+        self.unreachable.contains(server, now) && !is_stalled
     }
 
     /// Rule 11: a candidate whose quorum port has failed comes after all others.
