@@ -430,3 +430,21 @@ fn the_state_of_the_next_leader_contains_an_interrupted_sync() {
     let third = "log=300000001,300000001 current=3 epoch=1,a,0,0 epoch=2,b,100000002,0 epoch=3,c,200000009,0";
     assert!(one.begin_sync(2, third, 3, z(3, 1)));
 }
+
+#[test]
+fn a_disk_keeps_its_id_if_it_has_its_promise_and_only_lacks_its_first_epoch() {
+    for (log, accepted, is_kept) in [("0,0", 1, true), ("0,0", 0, false), ("100000002,100000002", 1, false)] {
+        let stored: Lineage = format!("log={log} current=1 disk=1,7").parse().unwrap();
+        let mut one = TestPeer::start(1, Zxid::ZERO, &[]);
+        one.peer = Peer::new(
+            Config::new(ServerId(1), voters(3)),
+            (Epoch(accepted), Epoch(0)),
+            one.peer.state.history.clone(),
+            DiskIntegrity::Empty,
+            crate::edition::Edition::CURRENT,
+        );
+        let now = Now { mono: one.now, wall_ms: 0 };
+        one.peer.begin(Some(stored.clone()), 1, now, &mut Effects::new(), &mut one.state_machine);
+        assert_eq!(one.peer.lineage().unwrap().is_of_same_disk(&stored), is_kept, "{log} {accepted}");
+    }
+}

@@ -66,7 +66,9 @@ impl PeerState {
 
     /// Adds what the stored lineage knows, unless it is about other data than what is on the disk now.
     fn take_over_stored(&self, own: &mut Lineage, mut stored: Lineage) {
-        let was_emptied = self.integrity == DiskIntegrity::Empty && !stored.is_blank();
+        // The lineage may name a first epoch that never reached its file. An emptied disk would lack the promise too.
+        let keeps_promise = stored.last == Zxid::ZERO && stored.current <= Some(self.accepted);
+        let was_emptied = self.integrity == DiskIntegrity::Empty && !stored.is_blank() && !keeps_promise;
 
         // The missing files may have been put back.
         stored.committed = stored.known_commit();
