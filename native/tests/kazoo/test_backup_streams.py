@@ -52,7 +52,7 @@ class Streams(BackupTest):
             b'"/later"',
             piped("snapshot", "dump", "-", data=piped("backup", "-", "--from", server.config).stdout).stdout,
         )
-        for wrong in [b"", b"no backup", backup[:-1], backup[: len(backup) // 2]]:
+        for wrong in [b"", b"no backup", backup[:-1], backup[: len(backup) // 2], backup * 2, gzip.compress(backup) * 2]:
             self.assertEqual(piped("restore", "--replace", "-", server.config, data=wrong).returncode, 1)
         self.assertEqual(piped("restore", "--replace", "-", server.config, data=gzip.compress(backup)).returncode, 0)
         self.assert_has(ensemble.start(), expected)

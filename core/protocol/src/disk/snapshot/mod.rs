@@ -260,6 +260,12 @@ fn read_end(before: Adler32, file: &Bytes, reader: &mut Reader) -> Result<Snapsh
             Some(zxid)
         }
     };
+
+    // A script with `>>` appends each backup to the earlier ones. The oldest must not pass for the whole file.
+    let at = file.len() - reader.remaining();
+    if file[at..].starts_with(&MAGIC.to_be_bytes()) {
+        return Err(DecodeError::new("a second snapshot", at, Fault::Expected("one snapshot in each file")));
+    }
     Ok(SnapshotEnd { digest, last_zxid })
 }
 

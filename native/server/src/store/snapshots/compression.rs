@@ -2,7 +2,7 @@
 //! magic number, two versions, then blocks, each after its length). Both directions work piece by piece, so that a large
 //! file, or one that claims to be large, is never in memory as a whole.
 
-use flate2::read::GzDecoder;
+use flate2::read::MultiGzDecoder;
 use flate2::write::GzEncoder;
 use snap::raw;
 use std::io::{self, Read, Write};
@@ -127,7 +127,7 @@ impl<W: Write> Write for SnappyWriter<W> {
 pub fn decompress<'a>(input: impl Read + Send + 'a, compression: Compression) -> Box<dyn Read + Send + 'a> {
     match compression {
         Compression::None => Box::new(input),
-        Compression::Gzip => Box::new(Named("gzip", GzDecoder::new(input))),
+        Compression::Gzip => Box::new(Named("gzip", MultiGzDecoder::new(input))),
         Compression::Snappy => {
             let (decoder, block) = (raw::Decoder::new(), io::Cursor::default());
             Box::new(Named("snappy", SnappyReader { input, decoder, begun: false, block }))

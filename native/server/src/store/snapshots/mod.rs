@@ -25,6 +25,7 @@ use zebu_protocol::disk::snapshot::{SnapshotEnd, SnapshotPart, SnapshotReader, S
 use zebu_protocol::id::Zxid;
 use zebu_protocol::tree::preload::PRELOAD_COUNT;
 use zebu_protocol::tree::{DigestCheck, SnapshotError, Tree, TreeLoader};
+use zebu_protocol::wire::jute::DecodeError;
 use zebu_protocol::wire::snapshot_body::SnapshotNode;
 
 /// How many bytes are written at a time. Larger writes would delay the log's syncs.
@@ -266,7 +267,7 @@ impl<'a> Parts<'a> {
     /// The snapshot is invalid or can't be read.
     pub fn next_part(&mut self) -> Result<SnapshotPart, Unusable> {
         loop {
-            if let Some(part) = self.reader.next_part().map_err(|e| Unusable::Wrong(e.to_string()))? {
+            if let Some(part) = self.reader.next_part().map_err(explain_invalid)? {
                 return Ok(part);
             }
             match self.input.read(&mut self.piece) {
@@ -281,6 +282,12 @@ impl<'a> Parts<'a> {
             }
         }
     }
+}
+
+fn explain_invalid(error: DecodeError) -> Unusable {
+    let advice =
+        if error.at == 0 { " (it is empty, or no snapshot; if it is an archive, unpack it first)" } else { "" };
+    Unusable::Wrong(format!("{error}{advice}"))
 }
 
 /// Loads a snapshot. Returns the check for the log after it, and its tree.
