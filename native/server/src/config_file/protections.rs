@@ -3,7 +3,7 @@
 //! Apache's server reads `yes` or an empty value as `false`, and ignores keys that it doesn't know. It then runs without
 //! a protection that the operator has probably asked for. Zebu refuses such a line.
 
-use super::apache_keys::meaning_of_other_words;
+use super::apache_keys::{is_off, meaning_of_other_words};
 use super::error::ConfigError;
 use super::keys::{Keys, OFF_WORDS, ON_WORDS, is_one_of};
 
@@ -31,6 +31,10 @@ pub const SWITCHES: [(&str, bool); 19] = [
     ("sslQuorumReloadCertFiles", true),
 ];
 
+/// The switches that close a way in if they are false.
+const CLOSING: [&str; 4] =
+    ["DigestAuthenticationProvider.enabled", "admin.enableServer", "admin.restore.enabled", "admin.snapshot.enabled"];
+
 /// The words in the keys of TLS, logins and ACLs.
 const WORDS: &str = "acl acls auth authentication authorization cert certificate certs cipher ciphers ciphersuites crl \
     https jaas kerberos keystore keytab krb5 login ocsp password sasl secret secure security ssl super superuser tls \
@@ -40,7 +44,8 @@ const WORDS: &str = "acl acls auth authentication authorization cert certificate
 pub fn check_switches(keys: &mut Keys<'_>) -> Result<(), ConfigError> {
     for (key, protects) in SWITCHES {
         let Some(entry) = keys.find_even_if_empty(key) else { continue };
-        let is_other_word = is_one_of(entry, if protects { &ON_WORDS } else { &OFF_WORDS })
+        let is_other_word = !entry.value.is_empty()
+            && !is_one_of(entry, if protects { &OFF_WORDS } else { &ON_WORDS })
             && !is_one_of(entry, &["true", "false"])
             && meaning_of_other_words(key).is_some();
         // An empty admin.enableServer is the default, and not a wish to close the port.
@@ -73,8 +78,16 @@ fn check_kafka_key(keys: &mut Keys<'_>) -> Result<(), ConfigError> {
     Err(keys.wrong(entry, allowed))
 }
 
+/// Whether a line without an effect asks for a protection. `meant` is the known key that its own resembles.
+pub fn is_asked_for(key: &str, meant: Option<&str>, value: &str) -> bool {
+    if is_off(value) {
+        return !value.is_empty() && meant.is_some_and(|meant| CLOSING.contains(&meant));
+    }
+    is_concerned(key) || meant.is_some_and(is_concerned)
+}
+
 /// Whether a key is about TLS, logins or ACLs, judging by its words.
-pub fn is_concerned(key: &str) -> bool {
+fn is_concerned(key: &str) -> bool {
     // Other text is a comment in the syntax of another format, such as `// TLS`.
     key.starts_with(|c: char| c.is_ascii_alphabetic())
         && words(key).iter().any(|word| WORDS.split_whitespace().any(|known| known == word))
@@ -119,6 +132,22 @@ mod tests {
             for off in ["false", ""] {
                 assert!(!verdicts(key, off).contains(&SettingVerdict::Refused), "{key}={off}");
             }
+        }
+    }
+
+    #[test]
+    fn so_does_a_misspelt_line_that_would_close_a_way_in_or_open_the_secure_port() {
+        for key in super::CLOSING {
+            assert_eq!(verdicts(&key[..key.len() - 1], "false"), [SettingVerdict::Refused], "{key}");
+        }
+        assert_eq!(verdicts("secureClientport", "2281"), [SettingVerdict::Refused]);
+    }
+
+    #[test]
+    fn any_other_word_is_answered_with_the_line_that_keeps_apaches_behaviour() {
+        for (key, word, line) in [("audit.enable", "enabled", "=false"), ("admin.enableServer", "disabled", "=true")] {
+            let reason = &findings_about(key, word)[0].reason;
+            assert!(reason.contains(&format!("write {key}{line} to keep that")), "{reason}");
         }
     }
 

@@ -220,7 +220,7 @@ impl Run<'_> {
             (State::Active, Some(known)) => match usage.note(setting.key()) {
                 Some(note) => (SettingVerdict::Adjusted, note),
                 None if known == setting.key() => judge_applied(setting),
-                None => self.judge_wrong_case(known),
+                None => self.judge_wrong_case(known, &setting.entry.value),
             },
             (State::Active | State::Uncertain(_), None) if is_complete => judge_unread(setting, usage),
             (State::Active | State::Uncertain(_), None) => {
@@ -231,10 +231,10 @@ impl Run<'_> {
     }
 
     /// The verdict for a setting whose key differs from `known` in its letter case.
-    fn judge_wrong_case(&self, known: &str) -> (SettingVerdict, String) {
+    fn judge_wrong_case(&self, known: &str, value: &str) -> (SettingVerdict, String) {
         if self.settings.iter().any(|other| other.key() == known && other.state == State::Active) {
             (SettingVerdict::Ignored, format!("keys are case-sensitive, and the correctly spelled {known} is set too"))
-        } else if needs_exact_case(known) {
+        } else if needs_exact_case(known) && !protections::is_asked_for(known, None, value) {
             (SettingVerdict::Ignored, format!("keys are case-sensitive; write {known}"))
         } else {
             // Apache's server ignores the line. Applying it could move the data or change who has access.
@@ -313,9 +313,7 @@ fn judge_unread(setting: &Setting, usage: &Usage) -> (SettingVerdict, String) {
 
     let similar = usage.similar(key);
     let hint = similar.as_ref().map_or(String::new(), |similar| format!("; did you mean {similar}?"));
-    let is_protection =
-        protections::is_concerned(key) || similar.is_some_and(|known| protections::is_concerned(&known));
-    if is_protection && !apache_keys::is_off(&setting.entry.value) {
+    if protections::is_asked_for(key, similar.as_deref(), &setting.entry.value) {
         let reason = format!(
             "unknown key of TLS, logins or ACLs, so the protection that it asks for would be missing. If your Apache \
              ZooKeeper doesn't know it either, remove the line to keep its behaviour{hint}"

@@ -130,7 +130,13 @@ fn compare_options(
     let content =
         SizeLimit::SETTINGS.read(zoo_cfg).map_err(|error| ConfigError::Unreadable { file: zoo_cfg.into(), error })?;
     for finding in ZooCfg::review_bytes(zoo_cfg, &content, its)?.findings {
-        if is_lacking(&finding, own) {
+        if is_lacking(&finding, own) && finding.verdict == SettingVerdict::Refused {
+            report.warnings.push(format!(
+                "the running server has {}. `zebu serve` would not get it, and Zebu would refuse it from the same \
+                 launcher: {}",
+                finding.setting, finding.reason
+            ));
+        } else if is_lacking(&finding, own) {
             report.warnings.push(format!(
                 "the running server has {}, but `zebu serve` would not get it. Give it to both commands with -D, or \
                  keep the launcher with `zebu migrate java-home`",
