@@ -293,6 +293,10 @@ class Commands(SharedEnsembleTest):
             code, _, err = cli(self.leader, "--keep-going", script=f"connect {mistake}\ndeleteall {self.top}\n")
             self.assertEqual((code, "Not connected" in err), (1, True), mistake)
 
+    def test_a_connect_that_reaches_no_server_fails(self):
+        code, _, err = cli(self.leader, script=f"connect 127.0.0.1:{free_ports(1)[0]}\nquit\n")
+        self.assertEqual(code, 1, err)
+
     def test_authentication(self):
         a = self.top + "/a"
         self.good(script=f"addauth digest me:secret\ncreate {a} x auth::cdrwa\n")

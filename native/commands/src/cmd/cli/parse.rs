@@ -131,7 +131,8 @@ fn begins_comment(word: &Word, command: &ShellCommand, flags: &[(&str, String)],
     let is_value = |name: &str| matches!(name.trim_matches(['[', ']']), "data" | "auth");
     let mut names = command.args.iter().filter(|name| !(has_file && is_value(name)));
 
-    let has_open_value = args.iter().zip(names.by_ref()).any(|(word, name)| is_value(name) && !word.quoted);
+    let last = args.iter().zip(names.by_ref()).last();
+    let has_open_value = last.is_some_and(|(word, name)| is_value(name) && !word.quoted);
     let expects_more = names.any(|name| is_value(name) || !name.starts_with('['));
     !word.quoted && (word.text.starts_with('#') || word.text == "//") && !has_open_value && !expects_more
 }
@@ -294,6 +295,7 @@ mod tests {
             ("ls / # or with -R", Name::Ls, vec![], vec!["/"]),
             ("get /a // it's there", Name::Get, vec![], vec!["/a"]),
             ("create /a \"x\" #new", Name::Create, vec![], vec!["/a", "x"]),
+            ("create /a x auth::r # mine", Name::Create, vec![], vec!["/a", "x", "auth::r"]),
             ("set /a -f file # new", Name::Set, vec![("-f", "file")], vec!["/a"]),
             ("create /a #ff0000", Name::Create, vec![], vec!["/a", "#ff0000"]),
             ("addauth digest #1:secret", Name::AddAuth, vec![], vec!["digest", "#1:secret"]),

@@ -409,6 +409,9 @@ impl Shell {
 
         if self.settings.waits_for_connection {
             self.session.await_server().await?;
+        } else if self.settings.input != Input::Terminal {
+            // Its success may be all that the caller wants to know.
+            self.session.reach_server().await?;
         }
         Ok(Output::quiet(json!({ "server": to })))
     }
