@@ -74,6 +74,27 @@ class Jobs(JobCase, SharedEnsembleTest):
             if is_left:
                 os.kill(pid, signal.SIGKILL)
 
+    def test_the_logger_of_a_failed_command_writes_its_last_lines(self):
+        log = self.folder() / "log"
+        script = f"exec > >(sleep 0.3; cat > {log}); echo the reason; exit 3"
+        self.assertEqual(self.recipe("lock", f"{self.top}/a", "--", "bash", "-c", script).code(), 3)
+        self.assertEqual(log.read_text(), "the reason\n")
+
+    def test_a_script_that_the_system_cannot_start_is_explained(self):
+        script = self.folder() / "script"
+        for content in [b"#!/bin/sh\r\ntrue\r\n", b"true\n"]:
+            script.write_bytes(content)
+            script.chmod(0o755)
+            recipe = self.recipe("lock", f"{self.top}/a", "--", script)
+            self.assertEqual(recipe.code(), 1)
+            self.assertIn("a first line such as #!/bin/sh", recipe.text())
+
+    def test_a_dash_adds_standard_input_to_a_queue(self):
+        command = [os.environ["ZEBU"], "recipe", "-s", self.servers(), "queue", f"{self.top}/q", "-"]
+        subprocess.run(command, input=b"two words\n", check=True, timeout=PATIENCE)
+        (name,) = synced(self.client).get_children(f"{self.top}/q")
+        self.assertEqual(self.client.get(f"{self.top}/q/{name}")[0], b"two words\n")
+
     def test_a_job_ends_when_its_znode_is_deleted(self):
         for kind in ["lock", "queue-lock"]:
             holder = self.recipe(kind, f"{self.top}/{kind}", "--", "sh", "-c", "echo up; sleep 100")
@@ -82,21 +103,25 @@ class Jobs(JobCase, SharedEnsembleTest):
             self.assertEqual(holder.code(), 75)
             self.assertIn("its znode was deleted", holder.text())
 
-    def test_a_job_keeps_its_terminal(self):
+    def test_a_job_keeps_its_terminal_and_cleans_up_after_ctrl_c(self):
         pid, terminal = pty.fork()
         if pid == 0:
-            script = "echo ready; read word < /dev/tty; echo got $word; sleep 100"
+            script = (
+                "trap 'sleep 0.5 && echo cleaned up; exit' INT; "
+                "echo ready; read word < /dev/tty; echo got $word; while :; do sleep 0.05; done"
+            )
             os.execv(
                 os.environ["ZEBU"], ["zebu", "recipe", "-s", self.servers(), "lock", "/tty", "--", "sh", "-c", script]
             )
         self.addCleanup(os.close, terminal)
 
         shown = b""
-        for expected, keys in [(b"ready", b"yes\n"), (b"got yes", b"\x03")]:
+        for expected, keys in [(b"ready", b"yes\n"), (b"got yes", b"\x03"), (b"cleaned up", b"")]:
             while expected not in shown:
                 shown += os.read(terminal, 1000)
             os.write(terminal, keys)
-        self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), 130)
+        # After an exit code, a calling shell would go on with its script.
+        self.assertEqual(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]), -signal.SIGINT)
         self.assertIsNone(synced(self.client).exists("/tty"))
 
     def test_an_exit_code_arrives_if_the_caller_ignores_its_children(self):

@@ -1,6 +1,7 @@
 //! Everything that differs between Linux, macOS and Windows. `docs/installation.md` lists what users notice.
 
 pub mod cgroup;
+pub mod ctrl_c;
 pub mod dir_lock;
 pub mod file;
 pub mod page_cache;

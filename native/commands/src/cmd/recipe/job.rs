@@ -4,8 +4,7 @@ use super::heartbeat::Heartbeat;
 use super::supervisor::order::{Deadlines, Order};
 use super::supervisor::{self, JobCommand, JobEnd};
 use std::io::{self, Write as _};
-use std::sync::Arc;
-use tokio::sync::Notify;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::{JoinHandle, spawn_blocking};
 use zebu_server::platform::process::shared_time;
 use zebu_server::support::task;
@@ -25,20 +24,21 @@ pub enum Outcome {
 
 /// A job that runs, or waits for its first lease.
 pub struct Job {
-    stop: Arc<Notify>,
+    stop: UnboundedSender<Order>,
     task: JoinHandle<io::Result<Outcome>>,
 }
 
 impl Job {
     /// With a `heartbeat`, the job runs only while that confirms its lock.
     pub fn start(command: JobCommand, heartbeat: Option<Heartbeat>) -> Job {
-        let stop = Arc::new(Notify::new());
-        Job { task: task::spawn(run(command, heartbeat, stop.clone())), stop }
+        let (stop, stops) = unbounded_channel();
+        Job { task: task::spawn(run(command, heartbeat, stops)), stop }
     }
 
-    /// Ends all its processes, and waits for that.
-    pub async fn stop(self) -> Result<(), String> {
-        self.stop.notify_one();
+    /// Ends all its processes with [`Order::Stop`] or [`Order::WindUp`], and waits for that.
+    pub async fn stop(self, order: Order) -> Result<(), String> {
+        // This fails if the job has ended already.
+        let _ = self.stop.send(order);
         ended(&mut Some(self)).await.map(drop)
     }
 }
@@ -51,12 +51,16 @@ pub async fn ended(job: &mut Option<Job>) -> Result<Outcome, String> {
     outcome.map_err(io::Error::other).flatten().map_err(|error| format!("can't run the command: {error}"))
 }
 
-async fn run(command: JobCommand, mut heartbeat: Option<Heartbeat>, stop: Arc<Notify>) -> io::Result<Outcome> {
+async fn run(
+    command: JobCommand,
+    mut heartbeat: Option<Heartbeat>,
+    mut stops: UnboundedReceiver<Order>,
+) -> io::Result<Outcome> {
     let (for_supervisor, mut orders) = io::pipe()?;
     let mut deadlines = Deadlines::NEVER;
     if let Some(heartbeat) = &mut heartbeat {
         let first = tokio::select! {
-            () = stop.notified() => return Ok(Outcome::Stopped),
+            Some(_) = stops.recv() => return Ok(Outcome::Stopped),
             first = heartbeat.renewal() => first?,
         };
         let Some(first) = first else { return Ok(Outcome::ZnodeDeleted) };
@@ -70,7 +74,7 @@ async fn run(command: JobCommand, mut heartbeat: Option<Heartbeat>, stop: Arc<No
         // Renewals go on after an order to stop, so that the job gets all of its time to end.
         let event = tokio::select! {
             end = &mut supervised => JobEvent::Ended(end??),
-            () = stop.notified() => JobEvent::Stop,
+            Some(order) = stops.recv() => JobEvent::Stop(order),
             Some(renewal) = async { Some(heartbeat.as_mut()?.renewal().await) } => JobEvent::Renewal(renewal?),
         };
         if shared_time()? >= deadlines.stop {
@@ -80,7 +84,7 @@ async fn run(command: JobCommand, mut heartbeat: Option<Heartbeat>, stop: Arc<No
         match event {
             JobEvent::Ended(JobEnd::Exited(code)) => return Ok(Outcome::Exited(code)),
             JobEvent::Ended(JobEnd::Stopped) => return Ok(loss.unwrap_or(Outcome::Stopped)),
-            JobEvent::Stop => send(&mut orders, Order::Stop),
+            JobEvent::Stop(order) => send(&mut orders, order),
             JobEvent::Renewal(Some(renewed)) => {
                 deadlines = renewed;
                 send(&mut orders, Order::Lease(deadlines));
@@ -95,7 +99,7 @@ async fn run(command: JobCommand, mut heartbeat: Option<Heartbeat>, stop: Arc<No
 
 enum JobEvent {
     Ended(JobEnd),
-    Stop,
+    Stop(Order),
     Renewal(Option<Deadlines>),
 }
 

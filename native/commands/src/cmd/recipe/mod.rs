@@ -15,15 +15,19 @@ use drive::Drive;
 use heartbeat::Heartbeat;
 use job::{Job, Outcome};
 use std::ffi::OsString;
+use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
+use supervisor::order::Order;
 use supervisor::{JobCommand, Leftovers};
 use zebu_client::client::ClientState;
 use zebu_client::recipe::{Event, Kind, Loss, RecipeCommand, Spec, SpecError};
 use zebu_protocol::error::ZkError;
-use zebu_server::platform::signals::StopSignals;
+use zebu_server::platform::ctrl_c::CtrlC;
+use zebu_server::platform::signals::{Stop, StopSignals};
 use zebu_server::platform::usage;
 use zebu_server::support::printable::printable;
+use zebu_server::support::user_file::{self, SizeLimit};
 
 /// Run a command under a distributed lock, as elected leader, behind a barrier, or once per queue element.
 #[derive(Debug, clap::Args)]
@@ -35,7 +39,7 @@ pub struct Args {
     #[arg(value_name = "RECIPE")]
     kind: String,
     /// The path of the recipe's znode, followed by the recipe's arguments, if any. These are a name (member), the
-    /// elements to add (queue), the log sources (assigner), or the number of clients (double-barrier).
+    /// elements to add (queue; - is standard input), the log sources (assigner), or the number of clients (double-barrier).
     #[arg(value_name = "PATH", required = true, num_args = 1..)]
     words: Vec<String>,
     /// Comma-separated servers with an optional chroot path, or a server's zoo.cfg or its directory [env: ZEBU_SERVER]
@@ -133,7 +137,7 @@ pub fn run(args: Args) -> ExitCode {
 }
 
 fn prepare(args: &Args, route: &Route) -> Result<(Spec, Options), String> {
-    let spec = spec(args).map_err(|error| match error {
+    let mut spec = spec(args).map_err(|error| match error {
         SpecError::UnknownRecipe(name) => format!("unknown recipe \"{name}\"; available: {RECIPES}"),
         other => other.to_string(),
     })?;
@@ -142,7 +146,25 @@ fn prepare(args: &Args, route: &Route) -> Result<(Spec, Options), String> {
     if runs_none && !args.command.is_empty() {
         return Err(format!("the recipe {} runs no command; leave out -- and what follows it", spec.kind));
     }
+    if spec.kind == Kind::Producer {
+        read_element(&mut spec.words)?;
+    }
     Ok((spec, Options { timeout: Duration::from_millis(args.timeout.into()), ..route.options() }))
+}
+
+/// Puts standard input in the place of the element `-`.
+fn read_element(elements: &mut [String]) -> Result<(), String> {
+    let mut dashes = elements.iter_mut().filter(|element| *element == "-");
+    let Some(element) = dashes.next() else { return Ok(()) };
+    if dashes.next().is_some() {
+        return Err("standard input is one element; give - only once".into());
+    }
+
+    let input = user_file::open(Path::new("-")).and_then(|input| SizeLimit::ZNODE_DATA.read_open(input));
+    let input = input.map_err(|error| format!("can't read standard input: {error}"))?;
+    *element = String::from_utf8(input)
+        .map_err(|_| "standard input is not text in UTF-8; encode it, for example with base64")?;
+    Ok(())
 }
 
 /// The host name, or `zebu` if it is unknown.
@@ -154,15 +176,18 @@ fn host() -> String {
 
 async fn work(args: &Args, route: &Route, spec: Spec, options: Options) -> Result<u8, String> {
     let me = args.name.clone().unwrap_or_else(|| format!("{}-{}", host(), std::process::id()));
-    let signals =
-        StopSignals::with_fatal_hangup().map_err(|error| format!("can't install a signal handler: {error}"))?;
+    let no_handler = |error| format!("can't install a signal handler: {error}");
+    let ctrl_c = CtrlC::watch().map_err(no_handler)?;
+    let signals = StopSignals::with_fatal_hangup().map_err(no_handler)?;
     let mut work = Work {
         route,
         kind: spec.kind,
         drive: Drive::start(spec, &me, options),
         command: args.command.clone(),
         job: None,
+        has_started_job: false,
         signals,
+        ctrl_c,
         code: None,
     };
     let first = Duration::from_millis(args.timeout.into());
@@ -170,7 +195,10 @@ async fn work(args: &Args, route: &Route, spec: Spec, options: Options) -> Resul
     // After an error, the job may still run. Closing the session releases its lock.
     work.stop_job().await?;
     work.drive.close(RELEASE_TIMEOUT).await;
-    code
+
+    let code = code?;
+    work.ctrl_c.pass_on().map_err(|error| format!("can't end by the signal: {error}"))?;
+    Ok(code)
 }
 
 struct Work<'a> {
@@ -179,7 +207,9 @@ struct Work<'a> {
     drive: Drive,
     command: Vec<OsString>,
     job: Option<Job>,
+    has_started_job: bool,
     signals: StopSignals,
+    ctrl_c: CtrlC,
     /// The exit code, once it is known.
     code: Option<u8>,
 }
@@ -188,7 +218,7 @@ struct Work<'a> {
 enum WorkEvent {
     Recipe(Option<Event>),
     JobEnded(Outcome),
-    Signal(u8),
+    Signal(Stop),
     NoServer,
 }
 
@@ -198,7 +228,7 @@ impl Work<'_> {
         loop {
             let event = tokio::select! {
                 biased;
-                stop = self.signals.recv() => WorkEvent::Signal(stop.exit_code()),
+                stop = self.signals.recv() => WorkEvent::Signal(stop),
                 event = self.drive.next(), if !self.drive.is_done() => WorkEvent::Recipe(event),
                 outcome = job::ended(&mut self.job) => WorkEvent::JobEnded(outcome?),
                 () = tokio::time::sleep_until(no_server), if !self.drive.was_connected() => WorkEvent::NoServer,
@@ -207,11 +237,7 @@ impl Work<'_> {
                 WorkEvent::Recipe(Some(event)) => self.on_event(event).await?,
                 WorkEvent::Recipe(None) => {}
                 WorkEvent::JobEnded(outcome) => self.on_job_end(outcome),
-                WorkEvent::Signal(code) => {
-                    self.stop_job().await?;
-                    self.code = Some(code);
-                    self.drive.command(&RecipeCommand::Stop);
-                }
+                WorkEvent::Signal(stop) => self.on_signal(stop).await?,
                 // A connection without an event of the recipe.
                 WorkEvent::NoServer if self.drive.was_connected() => {}
                 WorkEvent::NoServer => {
@@ -235,6 +261,17 @@ impl Work<'_> {
                 return self.release().await;
             }
         }
+    }
+
+    async fn on_signal(&mut self, stop: Stop) -> Result<(), String> {
+        if let Some(job) = self.job.take() {
+            // The job has got Ctrl-C too, and a second signal would cut off its cleanup.
+            let is_ctrl_c = stop == Stop::Interrupt && self.ctrl_c.was_pressed();
+            job.stop(if is_ctrl_c { Order::WindUp } else { Order::Stop }).await?;
+        }
+        self.code = Some(stop.exit_code());
+        self.drive.command(&RecipeCommand::Stop);
+        Ok(())
     }
 
     fn refused_login(&self) -> String {
@@ -277,6 +314,8 @@ impl Work<'_> {
             if !try_line(format_args!("{}", for_stdout(&text)))? {
                 self.code.get_or_insert(0);
             }
+        } else if *event == Event::Released && !self.has_started_job {
+            say_error!("{} ended without running the command", self.kind);
         } else if !matches!(event, Event::ItemTaken { .. } | Event::ItemRemoved { .. } | Event::Members { .. }) {
             say_error!("{} {}", self.kind, printable(&event.to_string()));
         }
@@ -329,6 +368,7 @@ impl Work<'_> {
         }
         let leftovers =
             if matches!(self.kind, Kind::Barrier | Kind::Config) { Leftovers::Leave } else { Leftovers::Await };
+        self.has_started_job = true;
         self.job =
             Some(Job::start(JobCommand { words: self.command.clone(), environment, input, leftovers }, heartbeat));
     }
@@ -363,7 +403,7 @@ impl Work<'_> {
 
     async fn stop_job(&mut self) -> Result<(), String> {
         match self.job.take() {
-            Some(job) => job.stop().await,
+            Some(job) => job.stop(Order::Stop).await,
             None => Ok(()),
         }
     }

@@ -60,7 +60,8 @@ struct Supervisor {
     _sender: Sender<Event>,
     descendants: Descendants,
     deadlines: Deadlines,
-    is_told_to_stop: bool,
+    /// When the job is ended although its lease lasts.
+    stop_at: Duration,
     exit_code: Option<u8>,
     has_children: bool,
 }
@@ -82,7 +83,7 @@ impl Supervisor {
             _sender: sender,
             descendants,
             deadlines: Deadlines::NEVER,
-            is_told_to_stop: false,
+            stop_at: Duration::MAX,
             exit_code: None,
             has_children: true,
         })
@@ -93,20 +94,29 @@ impl Supervisor {
         let mut notice_at = None;
         loop {
             let (now, has_ended) = (shared_time()?, self.has_ended()?);
+            let stop_at = self.stop_at.min(self.deadlines.stop);
             match self.exit_code {
-                Some(0) if has_ended || leftovers == Leftovers::Leave => return Ok(JobEnd::Exited(0)),
-                Some(code @ 1..) => return self.stop().map(|()| JobEnd::Exited(code)),
-                _ if self.is_told_to_stop || now >= self.deadlines.stop => {
-                    return self.stop().map(|()| JobEnd::Stopped);
-                }
-                Some(0) if now >= *notice_at.get_or_insert(now + NOTICE_DELAY) => {
-                    self.tell_of_leftovers("the command has ended, but its job goes on with")?;
+                Some(code) if has_ended => return Ok(JobEnd::Exited(code)),
+                Some(0) if leftovers == Leftovers::Leave => return Ok(JobEnd::Exited(0)),
+                Some(code @ 1..) if now >= stop_at => return self.stop().map(|()| JobEnd::Exited(code)),
+                _ if now >= stop_at => return self.stop().map(|()| JobEnd::Stopped),
+                Some(code) if now >= *notice_at.get_or_insert(now + NOTICE_DELAY) => {
+                    self.tell_of_leftovers(match code {
+                        0 => "the command has ended, but its job goes on with",
+                        _ => "the command has failed, so the rest of its job is about to be ended, such as",
+                    })?;
                     notice_at = Some(Duration::MAX);
                 }
-                Some(0) | None => {}
+                Some(_) | None => {}
             }
-            self.wait(self.deadlines.stop.min(notice_at.unwrap_or(Duration::MAX)))?;
+            self.wait(stop_at.min(notice_at.unwrap_or(Duration::MAX)))?;
         }
+    }
+
+    /// Gives the job time to end by itself. It may be cleaning up, or writing the last lines of its log.
+    fn wind_up(&mut self) -> io::Result<()> {
+        self.stop_at = self.stop_at.min(shared_time()? + MAX_GRACE);
+        Ok(())
     }
 
     /// Asks all processes to end, kills those that don't, and waits until they are gone.
@@ -166,8 +176,14 @@ impl Supervisor {
         let Ok(event) = self.events.recv_timeout(patience) else { return Ok(()) };
         match event {
             Event::Order(Order::Lease(deadlines)) => self.deadlines = deadlines,
-            Event::Order(Order::Stop) => self.is_told_to_stop = true,
-            Event::CommandEnded(code) => self.exit_code = Some(code),
+            Event::Order(Order::WindUp) => self.wind_up()?,
+            Event::Order(Order::Stop) => self.stop_at = Duration::ZERO,
+            Event::CommandEnded(code) => {
+                self.exit_code = Some(code);
+                if code != 0 {
+                    self.wind_up()?;
+                }
+            }
             Event::NoChildLeft => self.has_children = false,
         }
         Ok(())

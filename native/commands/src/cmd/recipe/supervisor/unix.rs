@@ -4,6 +4,7 @@ use super::{Event, JobCommand, JobEnd, KILL_INTERVAL, Leftovers, Supervisor};
 use crate::output::say_error;
 use std::env;
 use std::io::{self, PipeReader};
+use std::path::Path;
 use std::process::{Child, Command, ExitCode};
 use std::sync::mpsc::Sender;
 use std::thread;
@@ -73,10 +74,21 @@ fn start() -> io::Result<(io::Result<Supervisor>, Leftovers)> {
     let descendants = Descendants::track_all()?;
 
     let command = Command::new(program).args(arguments).spawn();
-    let command = command.map_err(|error| io::Error::other(format!("can't start {}: {error}", program.display())))?;
+    let command = command.map_err(|error| explain_start(Path::new(program), &error))?;
     let started =
         supervision::step_aside(NAME).and_then(|()| Supervisor::new(command, descendants, orders, report_ends));
     Ok((started, leftovers))
+}
+
+fn explain_start(program: &Path, error: &io::Error) -> io::Error {
+    // The system reports a missing interpreter like a missing file.
+    let is_file = program.components().count() > 1 && program.is_file();
+    let advice = if is_file && error.kind() != io::ErrorKind::PermissionDenied {
+        "; a script needs a first line such as #!/bin/sh that names an installed program, and line ends without CR"
+    } else {
+        ""
+    };
+    io::Error::other(format!("can't start {}: {error}{advice}", program.display()))
 }
 
 fn report_ends(command: Child, events: &Sender<Event>) {
