@@ -58,6 +58,7 @@ class Installed(unittest.TestCase):
             server.config.write_text(without + rest.format(address(server)))
             self.expect_refusal(server, "this is the data of a member of an ensemble")
             self.assertEqual(zebu("data", "verify", server.config).returncode, 1)
+            self.assertEqual(zebu("check", server.config).returncode, 1)
 
             self.assertIn("goes on alone", self.good("data", "accept", server.config))
             for name in ["/first", "/second"]:
@@ -153,6 +154,21 @@ class Installed(unittest.TestCase):
         lose_files("/precious")
         server.write_config(settings)
         self.good("data", "reset", "--new", server.config)
+        serve(server)
+
+        self.create(server, "/precious")
+        server.stop()
+        self.assertIn("zebu data reset --new", self.good("data", "reset", "--discard", server.config))
+        self.expect_refusal(server, "this server has had znodes")
+
+    def test_data_that_was_set_aside_is_purged_before_the_next_start(self):
+        server = self.servers[0]
+        self.found([server])
+        self.create(server, "/old")
+        server.stop()
+        self.good("data", "reset", "--new", server.config)
+        self.assertIn("removed", self.good("purge", "--replaced", server.config))
+        self.assertEqual(list(server.folder.rglob("replaced-by.*")), [])
         serve(server)
 
 

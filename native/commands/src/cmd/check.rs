@@ -107,7 +107,7 @@ fn file_errors(cfg: &ZooCfg) -> Vec<String> {
     errors.extend(check_quorum_or_restart(cfg).err().map(|e| e.to_string()));
     // The sections may share a mistake.
     errors.dedup();
-    errors.extend(start::require_folders(cfg).err().map(|e| e.to_string()));
+    errors.extend(start::require_folders(cfg).and_then(|()| start::require_members(cfg)).err().map(|e| e.to_string()));
     errors
 }
 

@@ -33,7 +33,7 @@ impl UsedMark {
         if self.exists() { Ok(()) } else { files::write_unsynced(&self.file, TEXT.as_bytes()) }
     }
 
-    /// Removes the mark, since an operator has emptied the directory on purpose.
+    /// Removes the mark, since an operator wants an empty tree.
     pub(crate) fn remove(&self) -> Result<(), FileError> {
         files::remove(&self.file)
     }

@@ -46,7 +46,13 @@ pub fn run(args: Args) -> ExitCode {
 }
 
 pub(super) fn execute(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, Failed> {
-    let location = Location::find(&args.dir, args.log_dir.as_deref()).map_err(|e| e.to_string())?;
+    let location = match Location::find(&args.dir, args.log_dir.as_deref()) {
+        // `zebu data reset --new` has set its data aside.
+        Err(LocationError::New { location, .. }) if args.replaced && location.folders.each().all(Path::exists) => {
+            return purge_folders(out, args, &location.folders, None).map(|()| CheckStatus::Ok);
+        }
+        found => found.map_err(|e| e.to_string())?,
+    };
     let Folders { snapshots, logs } = &location.folders;
     match location.require_whole() {
         Ok(()) => purge_folders(out, args, &location.folders, location.retain)?,

@@ -142,8 +142,8 @@ impl Replacement {
         let (mut next, kept) = self.set_aside(command, Zxid::ZERO)?;
 
         epochs::remove(&self.folders().snapshots)?;
-        UsedMark::of(files::folder_of(&self.folders().snapshots)).remove()?;
         if purpose == Purpose::NewTree {
+            UsedMark::of(files::folder_of(&self.folders().snapshots)).remove()?;
             self.folders().new_mark().write()?;
         }
         self.finish(&mut next)?;

@@ -104,15 +104,19 @@ impl DiskSurvey {
                  is. Or restore a backup with `zebu restore --replace FILE {config}`",
                 self.describe(fault)
             ),
-            Refusal::FormerMember => format!(
-                "{snapshots}: this is the data of a member of an ensemble, but {config} has no other voter. This server \
-                 would take writes that the ensemble never gets. Put its server.N lines or its dynamicConfigFile back \
-                 (in a container: ZOO_SERVERS). If it should go on alone, stop the others for good, and run `zebu data \
-                 accept {config}`"
-            ),
+            Refusal::FormerMember => explain_former_member(&self.folders, config),
             Refusal::Empty => explain_empty(files::folder_of(&self.folders.snapshots), config),
         }
     }
+}
+
+pub(super) fn explain_former_member(folders: &Folders, config: ConfigWord<'_>) -> String {
+    format!(
+        "{}: this is the data of a member of an ensemble, but {config} has no other voter. This server would take writes \
+         that the ensemble never gets. Put its server.N lines or its dynamicConfigFile back (in a container: \
+         ZOO_SERVERS). If it should go on alone, stop the others for good, and run `zebu data accept {config}`",
+        folders.snapshots.display()
+    )
 }
 
 fn explain_empty(data_dir: &Path, config: ConfigWord<'_>) -> String {

@@ -17,7 +17,7 @@ use crate::metrics::Metrics;
 use crate::platform::file::{SyncExt as _, open_to_sync};
 use crate::platform::page_cache;
 use crate::store::dir::{DirError, Dirs, Folders};
-use crate::store::manifest::keeper::ManifestKeeper;
+use crate::store::manifest::{self, keeper::ManifestKeeper};
 use crate::store::new_mark::NewMark;
 use crate::store::used_mark::UsedMark;
 use crate::support::files::{self, FileError, ReadAhead};
@@ -127,6 +127,22 @@ pub fn require_folders(cfg: &ZooCfg) -> Result<(), StartError> {
         Verdict::Refuse(refusal) => Err(StartError::Refused(survey.explain(&refusal, cfg.config_word()))),
         Verdict::Load(_) | Verdict::Repair(_) | Verdict::Clear => Ok(()),
     }
+}
+
+/// Fails if the data is that of a member, and the configuration has lost the others. It only reads the manifest.
+///
+/// # Errors
+/// The reason, with its remedy.
+pub fn require_members(cfg: &ZooCfg) -> Result<(), StartError> {
+    let folders = Folders::of(&cfg.data_dir, &cfg.data_log_dir);
+    // A configuration can be checked without access to the data. The start reports files that it can't read.
+    let Ok(records) = manifest::read_records(&folders) else { return Ok(()) };
+
+    let cfg = StartCfg::of(cfg);
+    if cfg.starter().is_alone_by_mistake(&records.manifest.lineage) {
+        return Err(StartError::Refused(explain::explain_former_member(&folders, cfg.config_word())));
+    }
+    Ok(())
 }
 
 /// What a server begins with.

@@ -59,7 +59,7 @@ pub(super) fn run(out: &mut dyn Write, args: &Args) -> Result<CheckStatus, Faile
 fn describe(plan: &Acceptance, start: &StartCfg) -> Vec<String> {
     let mut lines = Vec::from_iter(plan.damage.as_ref().map(|damage| format!("found: {damage}")));
     if let Some(owner) = plan.other_owner {
-        lines.push(format!("found: the data of server {owner}, which server {} takes over", start.id));
+        lines.push(format!("found: the data of server {owner}, which this server takes over with the id {}", start.id));
     }
     if plan.leaves_ensemble {
         let what = "found: the data of a member, which goes on alone. It may lack the last writes of its ensemble, and \
