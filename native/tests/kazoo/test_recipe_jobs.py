@@ -92,8 +92,8 @@ class Jobs(JobCase, SharedEnsembleTest):
     def test_a_dash_adds_standard_input_to_a_queue(self):
         command = [os.environ["ZEBU"], "recipe", "-s", self.servers(), "queue", f"{self.top}/q", "-"]
         subprocess.run(command, input=b"two words\n", check=True, timeout=PATIENCE)
-        (name,) = synced(self.client).get_children(f"{self.top}/q")
-        self.assertEqual(self.client.get(f"{self.top}/q/{name}")[0], b"two words\n")
+        (name,) = synced(self.client).get_children(f"{self.top}/q/items")
+        self.assertEqual(self.client.get(f"{self.top}/q/items/{name}")[0], b"two words\n")
 
     def test_a_job_ends_when_its_znode_is_deleted(self):
         for kind in ["lock", "queue-lock"]:
