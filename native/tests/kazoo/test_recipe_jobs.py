@@ -91,6 +91,8 @@ class Jobs(JobCase, SharedEnsembleTest):
 
     def test_a_dash_adds_standard_input_to_a_queue(self):
         command = [os.environ["ZEBU"], "recipe", "-s", self.servers(), "queue", f"{self.top}/q", "-"]
+        for wrong in [b"a" * 1_000_001, b"\xff"]:
+            self.assertEqual(subprocess.run(command, input=wrong, timeout=PATIENCE).returncode, 1)
         subprocess.run(command, input=b"two words\n", check=True, timeout=PATIENCE)
         (name,) = synced(self.client).get_children(f"{self.top}/q/items")
         self.assertEqual(self.client.get(f"{self.top}/q/items/{name}")[0], b"two words\n")

@@ -93,6 +93,9 @@ const RECIPES: &str = "lock, queue-lock, shared-lock, election, member, members,
 /// The exit code when a lock was lost (EX_TEMPFAIL: try again later).
 const LOST: u8 = 75;
 
+/// A server with the default `jute.maxbuffer` closes the connection for more, and a producer would try again for ever.
+const MAX_ELEMENT_BYTES: usize = 1_000_000;
+
 /// How long the release of a lock may take.
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -162,6 +165,12 @@ fn read_element(elements: &mut [String]) -> Result<(), String> {
 
     let input = user_file::open(Path::new("-")).and_then(|input| SizeLimit::ZNODE_DATA.read_open(input));
     let input = input.map_err(|error| format!("can't read standard input: {error}"))?;
+    if input.len() > MAX_ELEMENT_BYTES {
+        return Err(format!(
+            "standard input has more than {MAX_ELEMENT_BYTES} bytes, the limit for an element; store it elsewhere, and add \
+             its name"
+        ));
+    }
     *element = String::from_utf8(input)
         .map_err(|_| "standard input is not text in UTF-8; encode it, for example with base64")?;
     Ok(())
