@@ -295,7 +295,7 @@ class Commands(SharedEnsembleTest):
 
     def test_a_connect_that_reaches_no_server_fails(self):
         code, _, err = cli(self.leader, script=f"connect 127.0.0.1:{free_ports(1)[0]}\nquit\n")
-        self.assertEqual(code, 1, err)
+        self.assertEqual((code, "put - before" in err), (1, False), err)
 
     def test_authentication(self):
         a = self.top + "/a"

@@ -23,9 +23,11 @@ pub fn run(shell: &mut Shell, runtime: &Runtime, after_failure: AfterFailure) ->
     let mut first_failure = None;
     while let Some(line) = lines.next_command()? {
         let (may_fail, command) = line.strip_prefix('-').map_or((false, line.as_str()), |command| (true, command));
-        let has_failed = match runtime.block_on(shell.line(command)) {
+        let result = runtime.block_on(shell.line(command));
+        let is_excusable = matches!(&result, LineResult::Failed(failure) if failure.is_result());
+        let has_failed = match result {
             LineResult::Done | LineResult::Nothing => false,
-            LineResult::Failed(failure) => !(may_fail && failure.is_result()),
+            LineResult::Failed(_) => !(may_fail && is_excusable),
             LineResult::Unconfirmed(_) => true,
             LineResult::Quit => break,
         };
@@ -36,7 +38,7 @@ pub fn run(shell: &mut Shell, runtime: &Runtime, after_failure: AfterFailure) ->
         // The messages name only the number, since the line may have a password.
         let number = *first_failure.get_or_insert(lines.number);
         if after_failure == AfterFailure::Stop {
-            let advice = if may_fail { "" } else { ". If it may fail, put - before its command" };
+            let advice = if is_excusable && !may_fail { ". If it may fail, put - before its command" } else { "" };
             return Err(Failure::Rule(format!(
                 "line {number} of the script has failed; no later line was run{advice}"
             )));
