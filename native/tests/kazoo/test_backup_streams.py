@@ -54,7 +54,9 @@ class Streams(BackupTest):
         )
         for wrong in [b"", b"no backup", backup[:-1], backup[: len(backup) // 2], backup * 2, gzip.compress(backup) * 2]:
             self.assertEqual(piped("restore", "--replace", "-", server.config, data=wrong).returncode, 1)
-        self.assertEqual(piped("restore", "--replace", "-", server.config, data=gzip.compress(backup)).returncode, 0)
+        in_two_parts = gzip.compress(backup[:50]) + gzip.compress(backup[50:])
+        for right in [gzip.compress(backup), in_two_parts, gzip.compress(backup) + bytes(512)]:
+            self.assertEqual(piped("restore", "--replace", "-", server.config, data=right).returncode, 0)
         self.assert_has(ensemble.start(), expected)
 
     def test_a_stream_that_reaches_nobody_is_a_failure(self):

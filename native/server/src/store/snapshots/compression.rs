@@ -2,10 +2,10 @@
 //! magic number, two versions, then blocks, each after its length). Both directions work piece by piece, so that a large
 //! file, or one that claims to be large, is never in memory as a whole.
 
-use flate2::read::MultiGzDecoder;
+use flate2::bufread::GzDecoder;
 use flate2::write::GzEncoder;
 use snap::raw;
-use std::io::{self, Read, Write};
+use std::io::{self, BufRead as _, BufReader, Read, Write};
 use zebu_protocol::disk::names::Compression;
 
 /// The start of a snappy stream.
@@ -127,7 +127,7 @@ impl<W: Write> Write for SnappyWriter<W> {
 pub fn decompress<'a>(input: impl Read + Send + 'a, compression: Compression) -> Box<dyn Read + Send + 'a> {
     match compression {
         Compression::None => Box::new(input),
-        Compression::Gzip => Box::new(Named("gzip", MultiGzDecoder::new(input))),
+        Compression::Gzip => Box::new(Named("gzip", GzipReader(Some(GzDecoder::new(BufReader::new(input)))))),
         Compression::Snappy => {
             let (decoder, block) = (raw::Decoder::new(), io::Cursor::default());
             Box::new(Named("snappy", SnappyReader { input, decoder, begun: false, block }))
@@ -144,6 +144,23 @@ impl<R: Read> Read for Named<R> {
             Some(_) => error,
             None => io::Error::new(error.kind(), format!("{}: {error}", self.0)),
         })
+    }
+}
+
+/// Reads all members of a gzip file. Like Java and unlike `MultiGzDecoder`, it ignores other bytes after them, such as
+/// the padding of a tape.
+struct GzipReader<R>(Option<GzDecoder<BufReader<R>>>);
+
+impl<R: Read> Read for GzipReader<R> {
+    fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
+        while let Some(member) = &mut self.0 {
+            let count = member.read(out)?;
+            if count > 0 || out.is_empty() || member.get_mut().fill_buf()?.first() != GZIP_MAGIC.first() {
+                return Ok(count);
+            }
+            self.0 = self.0.take().map(|member| GzDecoder::new(member.into_inner()));
+        }
+        Ok(0)
     }
 }
 
