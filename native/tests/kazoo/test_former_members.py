@@ -158,8 +158,14 @@ class Installed(unittest.TestCase):
 
         self.create(server, "/precious")
         server.stop()
+        backup = server.folder.with_name("backup")
+        self.good("backup", backup, "--from", server.config)
         self.assertIn("zebu data reset --new", self.good("data", "reset", "--discard", server.config))
         self.expect_refusal(server, "this server has had znodes")
+
+        self.good("data", "reset", "--new", server.config)
+        self.good("restore", backup, server.config)
+        self.assertIn("zebu data reset --new", self.good("data", "reset", "--discard", server.config))
 
     def test_data_that_was_set_aside_is_purged_before_the_next_start(self):
         server = self.servers[0]

@@ -7,6 +7,7 @@ use crate::store::dir::{Dirs, Folders};
 use crate::store::manifest::{self, Manifest};
 use crate::store::replace::install;
 use crate::store::spare_room;
+use crate::store::thread::request::is_empty;
 use crate::store::used_mark::UsedMark;
 use crate::store::{epochs, kept, snapshots};
 use crate::support::files::{self, FileError};
@@ -143,7 +144,7 @@ impl Replacement {
 
         epochs::remove(&self.folders().snapshots)?;
         if purpose == Purpose::NewTree {
-            UsedMark::of(files::folder_of(&self.folders().snapshots)).remove()?;
+            self.used_mark().remove()?;
             self.folders().new_mark().write()?;
         }
         self.finish(&mut next)?;
@@ -172,10 +173,18 @@ impl Replacement {
         next.current = Some(epochs::write(dir, epochs::CURRENT, zxid.epoch())?);
         files::rename(&staged, &dir.join(names::snapshot(zxid, compression)))?;
 
+        if !is_empty(tree) {
+            self.used_mark().write()?;
+        }
+
         next.required = Some(Required::only(zxid));
         next.lineage = lineage;
         self.finish(&mut next)?;
         Ok(kept)
+    }
+
+    fn used_mark(&self) -> UsedMark {
+        UsedMark::of(files::folder_of(&self.folders().snapshots))
     }
 
     /// Moves all snapshots and logs into a folder of their own. Returns the manifest, which no longer knows of them.
