@@ -330,6 +330,17 @@ fn a_learner_leaves_an_elected_server_that_does_not_lead() {
 }
 
 #[test]
+fn a_learner_ends_its_sync_when_its_leader_follows_in_a_later_epoch() {
+    // A notification of an earlier epoch may have been on its way since before the election.
+    for (epoch, leaves) in [(1, false), (3, true)] {
+        let mut one = follows_3();
+        one.meet(1, 2);
+        one.hear(3, note(ServerState::Following, 1, (epoch, Zxid::ZERO), one.peer.round()));
+        assert_eq!(one.peer.server_state() == ServerState::Looking, leaves, "{epoch}");
+    }
+}
+
+#[test]
 fn a_leader_that_nobody_reaches_is_not_elected_again_at_once() {
     let mut one = follows_3();
     one.step(Input::DialFailed { to: ServerId(3) });

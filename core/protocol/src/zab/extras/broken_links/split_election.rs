@@ -55,8 +55,13 @@ impl Peer {
         let is_looking = notification.state == ServerState::Looking;
 
         if !learner.awaits_answer() {
-            // Suppose that the leader has stood down during the sync, and the end of the connection was lost.
-            if self.patience.is_some() && is_looking && notification.round > self.round {
+            // Suppose that the leader has stood down or restarted during the sync, and the end of the connection was lost.
+            let has_moved_on = match notification.state {
+                ServerState::Looking => notification.round > self.round,
+                ServerState::Following | ServerState::Observing => notification.vote.epoch > self.state.accepted,
+                ServerState::Leading => false,
+            };
+            if self.patience.is_some() && has_moved_on {
                 return Err(StandDown::NotLeading);
             }
             return Ok(());
