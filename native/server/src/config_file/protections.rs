@@ -54,7 +54,7 @@ pub fn check_switches(keys: &mut Keys<'_>) -> Result<(), ConfigError> {
         if is_other_word || is_empty {
             let value = if is_empty { "an empty value" } else { &entry.value };
             let allowed = format_args!(
-                "true or false. Apache ZooKeeper takes {value} for {off}, and runs without this protection; write \
+                "false or true. Apache ZooKeeper takes {value} for {off}, and runs without this protection; write \
                  {key}={off} to keep that, or {key}={protects} to get it",
                 off = !protects
             );
