@@ -21,7 +21,10 @@ pub struct AbsentVoters {
 impl AbsentVoters {
     /// To be called whenever the server has done something. A leader does so at each ping.
     pub fn check(&mut self, peer: &Peer, election: Option<&Election>, now: Instant) {
-        let Some(election) = election.filter(|_| now >= self.next_at) else { return };
+        let Some(election) = election else { return };
+        if now < self.next_at {
+            return;
+        }
         self.next_at = now + INTERVAL;
         if peer.server_state() == ServerState::Leading {
             peer.members().committed.voters().for_each(|voter| election.call_if_listening(voter, INTERVAL));

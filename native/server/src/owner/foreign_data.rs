@@ -71,7 +71,10 @@ impl ForeignDataLog {
     }
 
     fn check_growth(&mut self, peer: &Peer, now: Instant) {
-        let Some(server) = peer.outgrown_by().filter(|_| now >= self.growth_error_at) else { return };
+        if now < self.growth_error_at {
+            return;
+        }
+        let Some(server) = peer.outgrown_by() else { return };
         self.growth_error_at = now + ERROR_INTERVAL;
         error!(
             "this server lists no other voter, but server {server} has known it as one of several. So its files are an \
