@@ -52,7 +52,8 @@ class Streams(BackupTest):
             b'"/later"',
             piped("snapshot", "dump", "-", data=piped("backup", "-", "--from", server.config).stdout).stdout,
         )
-        for wrong in [b"", b"no backup", backup[:-1], backup[: len(backup) // 2], backup * 2, gzip.compress(backup) * 2]:
+        joined = [backup * 2, gzip.compress(backup) * 2]
+        for wrong in [b"", b"no backup", backup[:-1], backup[: len(backup) // 2], *joined]:
             self.assertEqual(piped("restore", "--replace", "-", server.config, data=wrong).returncode, 1)
         in_two_parts = gzip.compress(backup[:50]) + gzip.compress(backup[50:])
         for right in [gzip.compress(backup), in_two_parts, gzip.compress(backup) + bytes(512)]:
