@@ -418,7 +418,6 @@ def test_a_server_that_starts_later_is_waited_for(own):
 
 def test_connect_waits_for_its_server_too(sh):
     script = f"connect 127.0.0.1:{free_ports(1)[0]}\n".encode()
-    sh.good(data=script)
     began = time.monotonic()
     assert "connection refused" in sh.bad("--wait-for-connection", "--timeout", 1500, data=script)
     assert time.monotonic() - began >= 1.5

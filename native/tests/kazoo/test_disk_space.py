@@ -120,7 +120,7 @@ class DiskSpace(EnsembleTest):
         self.begin(1)
         server, disk = self.ensemble[1], self.ensemble[1].folder / "version-2"
         mount_disk(self, disk, 32)
-        reset = [["data", "reset", "--discard", server.config], ["purge", "--replaced", server.config]]
+        reset = [["data", "reset", "--new", server.config], ["purge", "--replaced", server.config]]
         for commands in [reset, [["purge", server.config], ["data", "move-log", server.config, server.folder / "log"]]]:
             client = self.ensemble.start().client()
             client.create("/large", bytes(1_000_000))

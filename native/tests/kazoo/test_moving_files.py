@@ -153,6 +153,7 @@ class StoppedServer(EnsembleTest):
             self.assertIn(self.digest, self.kept_digests())
 
         self.begin(has_log_dir=True)
+        self.config.write_text(self.config.read_text() + "db.autocreate=true\n")
         self.check(["data", "reset", self.config, "--discard"], expect_done)
 
     def test_a_new_beginning_is_finished_after_any_kill(self):
