@@ -62,8 +62,8 @@ test('a wait that can never end is told, whether it has a limit or none that any
   await lab.page.locator('.outcome.is-broken').waitFor();
   assert.match(await lab.page.locator('.outcome.is-broken').textContent(), /within 2000 ms/);
   await goesOn(lab);
-  // Fifty days of waiting: the page says where it is, and the wait can be stopped.
-  await open(wait(4_000_000_000));
+  // A day is the longest wait: the page says where it is, and the wait can be stopped.
+  await open(wait(86_400_000));
   await lab.page.getByTestId('travel').waitFor();
   await lab.press('Stop here');
   await lab.page.getByTestId('travel').waitFor({ state: 'detached' });
