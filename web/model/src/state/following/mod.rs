@@ -244,7 +244,9 @@ impl Following {
         let shows_note = self.reading(viewpoint.mode, playback).is_some_and(|reading| reading.passage().seen.is_some());
         let end = match &self.shown {
             Some(shown) if !shows_note => shown.followed.reaction.moment,
-            Some(_) | None => playback.timeline.moment() + 1,
+            // The note stands in place of this moment's reaction, so going there would change nothing.
+            Some(_) => playback.timeline.moment(),
+            None => playback.timeline.moment() + 1,
         };
         let passage =
             playback.timeline.scenario_steps().iter().copied().rfind(|start| *start < playback.timeline.moment());
