@@ -73,10 +73,12 @@ test('the first screen leads to it, and only figures in the window move', async 
   const firstScreen = await page.locator('.stage-box').innerHTML();
 
   await page.locator('[id="/article/your-turn"]').evaluate((section) => section.scrollIntoView());
-  await caption(page, 'epochs', 'found no follower');
   await painted(page, 1000);
   assert.equal(await figure(page, 'epochs').locator('[data-playing]').count(), 0);
   assert.equal(await page.locator('.stage-box').innerHTML(), firstScreen);
+
+  await figure(page, 'epochs').scrollIntoViewIfNeeded();
+  await caption(page, 'epochs', 'found no follower');
 });
 
 // The moves that reach each goal, or that show why it can't be reached.
@@ -166,6 +168,16 @@ test('Show me plays by itself, and the reader can take over or start again', asy
 
   await button(page, 'two-copies', 'Start again').click();
   await caption(page, 'two-copies', 'The seat is free');
+});
+
+test('Show me waits while its figure is scrolled away, and then goes on', async () => {
+  const { page } = await fresh(on, { hash: '#/article/figure-two-copies', viewport: LAPTOP });
+  await button(page, 'two-copies', 'Show me').click();
+  await figure(page, 'epochs').scrollIntoViewIfNeeded();
+  await figure(page, 'two-copies').locator('.figure-frame:not([data-playing])').waitFor();
+
+  await figure(page, 'two-copies').scrollIntoViewIfNeeded();
+  await caption(page, 'two-copies', 'each have a ticket');
 });
 
 test('keys scroll the article, and leave the first screen alone', async () => {

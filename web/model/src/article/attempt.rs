@@ -1,10 +1,11 @@
 //! One attempt at the goal of a figure: the moves that are possible now, and the verdict on those that were made.
 
 use super::facts::{Answer, Claim, Client, Facts, Role, Server};
-use super::figure::{Figure, Offer, Topic, Turn};
+use super::figure::{Figure, Offer, Topic};
 use super::moves::{A, Move};
 use super::simulation::{MOMENT, Shot, Simulation, TIMEOUT};
-use super::verdict::{Progress, Verdict};
+use super::turn::Turn;
+use super::verdict::{Progress, Sentence, Verdict};
 use crate::texts::Key;
 use std::time::Duration;
 use zebu_core::id::ServerId;
@@ -22,14 +23,21 @@ pub(super) struct Attempt {
     pub last: Option<Move>,
     /// Whether something will change if time passes.
     can_wait: bool,
+    /// The same moves with the rule off, for as long as they can be made there.
+    without_rule: Option<Box<Attempt>>,
 }
 
 impl Attempt {
     pub fn new(figure: &'static Figure, rule_holds: bool) -> Result<Attempt, CommandError> {
         let simulation = Simulation::new(figure, rule_holds)?;
-        let facts = &simulation.facts;
-        let verdict = (figure.judge)(&Turn { before: facts, now: facts, last: None, rule_holds });
-        Ok(Attempt { figure, rule_holds, simulation, verdict, last: None, can_wait: false })
+        let has_rule = rule_holds && figure.rule.is_some();
+        let without_rule = if has_rule { Some(Box::new(Attempt::new(figure, false)?)) } else { None };
+
+        let verdict = Verdict { progress: Progress::Open, sentences: Vec::new(), hint: Sentence::new(figure.usage) };
+        let mut attempt =
+            Attempt { figure, rule_holds, simulation, verdict, last: None, can_wait: false, without_rule };
+        attempt.verdict = attempt.judge(attempt.facts(), attempt.simulation.history.len());
+        Ok(attempt)
     }
 
     pub fn facts(&self) -> &Facts {
@@ -38,14 +46,70 @@ impl Attempt {
 
     /// Makes a move, and returns how the figure has looked on the way.
     pub fn play(&mut self, step: Move) -> Result<Vec<Shot>, CommandError> {
-        let before = self.simulation.facts.clone();
+        let (before, known) = (self.simulation.facts.clone(), self.simulation.history.len());
         let shots = self.simulation.play(step, self.patience(step))?;
         self.can_wait = self.figure.offers_to_wait() && self.simulation.last_change_within(TIMEOUT)?.is_some();
-
-        let turn = Turn { before: &before, now: self.facts(), last: Some(step), rule_holds: self.rule_holds };
-        self.verdict = self.with_general_hint((self.figure.judge)(&turn));
         self.last = Some(step);
+
+        self.play_without_rule(step)?;
+        self.verdict = self.judge(&before, known);
         Ok(shots)
+    }
+
+    fn play_without_rule(&mut self, step: Move) -> Result<(), CommandError> {
+        let Some(other) = self.without_rule.as_mut().filter(|other| !other.is_reached()) else { return Ok(()) };
+        if other.allows(step) {
+            other.play(step)?;
+        } else if step != Move::Wait {
+            // A reader couldn't try the same again. Only a wait that changes nothing can be left out.
+            self.without_rule = None;
+        }
+        Ok(())
+    }
+
+    fn is_reached(&self) -> bool {
+        self.verdict.progress == Progress::Reached
+    }
+
+    fn has_rule_prevented_it(&self) -> bool {
+        self.without_rule.as_ref().is_some_and(|other| other.is_reached())
+    }
+
+    /// `known` is the length of the history before the last move.
+    fn judge(&self, before: &Facts, known: usize) -> Verdict {
+        let allowed: Vec<Move> = self.moves().into_iter().filter(|step| self.allows(*step)).collect();
+        let history = &self.simulation.history;
+        let turn = Turn {
+            before,
+            now: self.facts(),
+            history,
+            news: &history[known..],
+            last: self.last,
+            allowed: &allowed,
+            rule_holds: self.rule_holds,
+        };
+
+        let (progress, hint) = match (self.figure.progress)(&turn) {
+            // A goal stays reached until the figure starts again.
+            progress if progress == Progress::Reached || self.is_reached() => {
+                (Progress::Reached, self.hint_after_goal())
+            }
+            _ if self.has_rule_prevented_it() => (Progress::Prevented, Sentence::new(Key::FigureHintRuleOff)),
+            progress => (progress, (self.figure.hint)(&turn).unwrap_or_else(|| self.hint_to_start_again())),
+        };
+        Verdict { progress, sentences: self.figure.sentences(&turn), hint }
+    }
+
+    fn hint_after_goal(&self) -> Sentence {
+        Sentence::new(match self.figure.topic {
+            _ if !self.rule_holds => Key::FigureHintRuleOn,
+            Topic::Recovery => Key::FigureRecoveryHintOther,
+            _ => Key::FigureHintReadOn,
+        })
+    }
+
+    fn hint_to_start_again(&self) -> Sentence {
+        Sentence::new(if self.are_logs_full() { Key::FigureHintFull } else { Key::FigureHintAgain })
     }
 
     /// How long a move waits for a further change.
@@ -72,22 +136,6 @@ impl Attempt {
             | Move::PowerFailure
             | Move::Wait => TIMEOUT,
         }
-    }
-
-    /// A goal stays reached until the figure starts again.
-    fn with_general_hint(&self, verdict: Verdict) -> Verdict {
-        if verdict.progress == Progress::Reached || self.verdict.progress == Progress::Reached {
-            let hint = match verdict.progress {
-                _ if !self.rule_holds => Key::FigureHintRuleOn,
-                Progress::Reached => verdict.hint,
-                Progress::Open | Progress::Prevented => Key::FigureHintReadOn,
-            };
-            return Verdict { progress: Progress::Reached, hint, ..verdict };
-        }
-        if self.are_logs_full() && verdict.progress == Progress::Open {
-            return Verdict { hint: Key::FigureHintFull, ..verdict };
-        }
-        verdict
     }
 
     fn are_logs_full(&self) -> bool {
@@ -147,7 +195,7 @@ impl Attempt {
 
     pub fn allows(&self, step: Move) -> bool {
         // After the harm, servers and clients refuse each other for reasons that the article doesn't explain.
-        let is_over = !self.rule_holds && self.verdict.progress == Progress::Reached;
+        let is_over = !self.rule_holds && self.is_reached();
         !is_over && self.moves().contains(&step) && self.makes_sense(step)
     }
 
@@ -158,7 +206,7 @@ impl Attempt {
 
         match step {
             Move::Buy(client) => {
-                facts.last_request(client).is_none_or(|last| matches!(last.answer, Answer::Refused | Answer::Lost))
+                facts.last_request(client).is_none_or(|last| matches!(last.answer, Answer::Refused | Answer::Missing))
             }
             Move::Write(client) => !facts.is_waiting(client) && !self.are_logs_full(),
             Move::Read(client) => !facts.is_waiting(client),

@@ -1,4 +1,4 @@
-//! The little that a figure shows of its servers and clients. Its picture and its sentences are both made from this.
+//! The little that a figure shows of its servers and clients. Its picture is made from this.
 
 use crate::islands;
 use crate::texts::seat::SEAT;
@@ -102,6 +102,8 @@ pub(super) struct Request {
     /// What it writes. A read has the value of its answer.
     pub value: String,
     pub is_read: bool,
+    /// Once a log has had it.
+    pub zxid: Option<Zxid>,
     pub answer: Answer,
 }
 
@@ -111,8 +113,8 @@ pub(super) enum Answer {
     Done,
     /// The seat is sold already.
     Refused,
-    /// The connection was lost, so no answer will come.
-    Lost,
+    /// The connection has ended, so no answer will come.
+    Missing,
 }
 
 /// The seating plan. It is no part of ZooKeeper, but the system that the lock protects.
@@ -157,7 +159,7 @@ impl Facts {
         Facts {
             clients: view.clients.iter().map(|client| self.read_client(client, view)).collect(),
             cuts: cuts.map(|link| (link.from, link.to)).collect(),
-            requests: self.requests.iter().map(|request| request.after(view)).collect(),
+            requests: self.requests.iter().map(|request| request.after(view, &servers)).collect(),
             leaderships: self.leaderships_with(&servers),
             is_watched: znodes().any(|znode| znode.path == PRICE && znode.watches > 0),
             lock_owner: view.clients.iter().find(|own| owner.is_some() && own.session == owner).map(|own| own.id),
@@ -239,10 +241,20 @@ impl Facts {
         self.ids(&|server| server.has(value))
     }
 
-    /// Of the servers that believe that they lead, the latest that is awake, or else the latest.
+    /// Of the servers that are awake and believe that they lead, the one with the latest epoch.
     pub fn leader(&self) -> Option<&Server> {
-        let servers = self.leaderships.iter().filter_map(|leadership| self.server(leadership.leader));
-        servers.filter(|server| server.role == Role::Leader).max_by_key(|server| !server.is_paused)
+        let leaders = self.servers.iter().filter(|server| server.role == Role::Leader && !server.is_paused);
+        leaders.max_by_key(|server| server.epoch)
+    }
+
+    /// Whether a later leader has begun without this write. It can then never be in a leader's log again.
+    pub fn is_left_out(&self, write: &Request) -> bool {
+        let Some(zxid) = write.zxid else { return false };
+        self.leaderships.iter().any(|later| later.epoch > zxid.epoch() && !later.has(&write.value))
+    }
+
+    pub fn is_committed(&self, value: &str) -> bool {
+        self.servers.iter().flat_map(|server| &server.log).any(|entry| entry.value == value && entry.is_committed)
     }
 
     pub fn is_followed(&self, id: ServerId) -> bool {
@@ -295,13 +307,15 @@ impl Server {
         self.log.iter().any(|entry| entry.value == value)
     }
 
-    pub fn has_new_snapshot(&self, before: &Facts) -> bool {
-        before.server(self.id).is_some_and(|earlier| earlier.snapshot != self.snapshot)
-    }
-
     /// Its current price, or the state of its seat.
     pub fn value(&self) -> Option<&str> {
         Some(&self.log.iter().rfind(|entry| entry.is_committed)?.value)
+    }
+}
+
+impl Leadership {
+    pub fn has(&self, value: &str) -> bool {
+        self.log.iter().any(|entry| entry.value == value)
     }
 }
 
@@ -328,7 +342,13 @@ impl Claim {
 }
 
 impl Request {
-    fn after(&self, view: &WorldView) -> Request {
+    fn after(&self, view: &WorldView, servers: &[Server]) -> Request {
+        let mut entries = servers.iter().flat_map(|server| &server.log);
+        let entry = entries.find(|entry| !self.is_read && entry.value == self.value);
+        Request { zxid: self.zxid.or(entry.map(|entry| entry.zxid)), ..self.with_answer(view) }
+    }
+
+    fn with_answer(&self, view: &WorldView) -> Request {
         let client = view.clients.iter().find(|client| client.id == self.client);
         let last = client.and_then(|client| client.transcript.iter().rfind(|entry| entry.request().is_some()));
         let response = last.and_then(TranscriptEntry::response);
@@ -338,7 +358,7 @@ impl Request {
             _ if matches!(response, ClientResponse::NotSent(_)) => Answer::Pending,
             _ if !response.has_failed() => Answer::Done,
             Some(ZkError::BadVersion) => Answer::Refused,
-            _ => Answer::Lost,
+            _ => Answer::Missing,
         };
         let value = response.data().map_or(self.value.clone(), |data| String::from_utf8_lossy(data).into());
         Request { value, answer, ..self.clone() }

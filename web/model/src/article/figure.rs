@@ -1,12 +1,18 @@
 //! What makes a figure: its goal, its servers, the moves that it offers, and how it judges them.
 
-use super::facts::Facts;
 use super::moves::Move;
-use super::verdict::Verdict;
+use super::turn::Turn;
+use super::verdict::{Progress, Sentence};
 use crate::texts::Key;
 use zebu_core::config::BrokenRule;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::ClientId;
+
+/// No caption has room for more.
+const MAX_SENTENCES: usize = 2;
+
+/// One sentence, if all that it claims is true. That includes its cause, and the order of what it tells.
+pub(super) type Statement = fn(&Turn<'_>) -> Option<Sentence>;
 
 pub struct Figure {
     /// The end of its address.
@@ -23,7 +29,12 @@ pub struct Figure {
     /// What has happened before the reader begins.
     pub(super) preparation: &'static [Move],
     pub(super) offers: &'static [Offer],
-    pub(super) judge: fn(&Turn<'_>) -> Verdict,
+    /// A figure with a rule doesn't say what is prevented. The same moves without the rule show that.
+    pub(super) progress: fn(&Turn<'_>) -> Progress,
+    /// The caption has the first true statement of each list.
+    pub(super) statements: &'static [&'static [Statement]],
+    /// What brings the reader closer to the goal. `None` if they have to start again.
+    pub(super) hint: fn(&Turn<'_>) -> Option<Sentence>,
     /// What "Show me" plays.
     pub(super) show: &'static [Cue],
 }
@@ -48,6 +59,11 @@ impl Figure {
     /// Whether a timeout ends only when the reader lets time pass.
     pub fn offers_to_wait(&self) -> bool {
         self.offers.contains(&Offer::Wait)
+    }
+
+    pub(super) fn sentences(&self, turn: &Turn<'_>) -> Vec<Sentence> {
+        let first_true = |statements: &&[Statement]| statements.iter().find_map(|statement| statement(turn));
+        self.statements.iter().filter_map(first_true).take(MAX_SENTENCES).collect()
     }
 
     pub(super) fn home_of(&self, client: ClientId) -> Option<ServerId> {
@@ -132,25 +148,4 @@ pub(super) enum Cue {
     /// Switches the rule on or off, and starts again.
     Rule(bool),
     Again,
-}
-
-/// What a figure judges.
-pub(super) struct Turn<'a> {
-    pub before: &'a Facts,
-    pub now: &'a Facts,
-    /// `None` at the start.
-    pub last: Option<Move>,
-    pub rule_holds: bool,
-}
-
-impl Turn<'_> {
-    pub fn has_new_leader(&self) -> bool {
-        self.now.leaderships.len() > self.before.leaderships.len()
-    }
-
-    /// The servers that have got a value in this turn.
-    pub fn receivers(&self, value: &str) -> Vec<ServerId> {
-        let earlier = self.before.holders(value);
-        self.now.ids(&|server| server.has(value) && !earlier.contains(&server.id))
-    }
 }

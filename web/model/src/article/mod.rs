@@ -9,12 +9,14 @@ mod facts;
 mod figure;
 mod figures;
 mod film;
+mod happening;
 mod moves;
 mod picture;
 mod run;
 mod simulation;
 #[cfg(test)]
 mod tests;
+mod turn;
 mod verdict;
 
 pub use figure::Figure;

@@ -2,7 +2,7 @@
 
 use super::attempt::Attempt;
 use super::experience::Experience;
-use super::facts::Facts;
+use super::facts::{Facts, Server};
 use super::figure::{Cue, Figure, Topic};
 use super::figures;
 use super::film::Film;
@@ -30,7 +30,8 @@ pub struct FigureRun {
     film: Film,
     /// With reduced motion there are no films.
     has_motion: bool,
-    /// What the figure has pointed out in this film.
+    /// The replaced leader that wakes up in this film, and what the figure has pointed out about it.
+    woken: Option<Server>,
     remark: Option<Sentence>,
     /// How far the reader was before this film.
     progress_before: Progress,
@@ -54,6 +55,7 @@ impl FigureRun {
             texts,
             film: Film::default(),
             has_motion: true,
+            woken: None,
             remark: None,
             progress_before: Progress::Open,
             buttons_before: Vec::new(),
@@ -130,6 +132,7 @@ impl FigureRun {
         self.progress_before = self.attempt.verdict.progress;
         self.buttons_before = self.buttons_at_rest();
         let unread = self.attempt.simulation.unread_requests();
+        self.woken = figures::woken_leader(self.attempt.facts(), step).cloned();
 
         let mut shots = self.attempt.play(step)?;
         self.experience.note(&self.attempt.verdict);
@@ -139,9 +142,9 @@ impl FigureRun {
         }
 
         if self.has_motion {
-            let topic = self.attempt.figure.topic;
+            let (topic, woken) = (self.attempt.figure.topic, self.woken.as_ref());
             let is_pointed_out = |facts: &Facts| {
-                let key = figures::remark(topic, facts).map(|remark| remark.key);
+                let key = woken.and_then(|old| figures::remark(old, facts)).map(|remark| remark.key);
                 matches!(key, Some(Key::FigureEpochsTries | Key::FigureEpochsCalls))
             };
             // A move comes after the one before, so the reader has to see how that has ended.
@@ -177,8 +180,9 @@ impl FigureRun {
     }
 
     fn note_remark(&mut self) {
-        let topic = self.attempt.figure.topic;
-        if let Some(remark) = self.film.scene().and_then(|scene| figures::remark(topic, &scene.facts)) {
+        if let Some((old, scene)) = self.woken.as_ref().zip(self.film.scene())
+            && let Some(remark) = figures::remark(old, &scene.facts)
+        {
             self.remark = Some(remark);
         }
     }
@@ -249,7 +253,7 @@ impl FigureRun {
             Some(Cue::Do(step)) => texts.fill(Key::FigureNext, &[("move", &step.label().text(texts))]),
             Some(Cue::Rule(_)) => texts.t(Key::FigureNextRule),
             Some(Cue::Again) => texts.t(Key::FigureNextAgain),
-            None => texts.t(self.experience.hint(&self.attempt.verdict)),
+            None => self.experience.hint(&self.attempt.verdict).text(texts),
         };
         Caption { text: self.attempt.verdict.text(texts), why }
     }

@@ -2,6 +2,7 @@
 
 use super::facts::{Answer, Claim, FREE, Facts, LOCK, PRICE, Request};
 use super::figure::{Figure, Rule, Topic};
+use super::happening::Happening;
 use super::moves::{A, Move};
 use crate::route::Route;
 use crate::settings;
@@ -48,11 +49,13 @@ pub(super) struct Shot {
 #[derive(Clone)]
 pub(super) struct Simulation {
     figure: &'static Figure,
-    setup: Setup,
+    pub(super) setup: Setup,
     pub(super) world: AnyWorld,
     /// Each with the number of events before it.
-    commands: Vec<(u64, RunAction)>,
+    pub(super) commands: Vec<(u64, RunAction)>,
     pub(super) facts: Rc<Facts>,
+    /// Oldest first.
+    pub(super) history: Vec<Happening>,
     /// Those of the current move.
     shots: Vec<Shot>,
     /// When the facts have last changed.
@@ -70,6 +73,7 @@ impl Simulation {
             setup,
             commands: Vec::new(),
             facts: Rc::default(),
+            history: Vec::new(),
             shots: Vec::new(),
             changed_at: Instant::ZERO,
             checks_token: rule_holds,
@@ -186,7 +190,8 @@ impl Simulation {
         self.give(Command::Ask { client, line: line.clone(), via: None })?;
 
         let (is_read, value) = (value.is_none(), value.unwrap_or_default());
-        Rc::make_mut(&mut self.facts).requests.push(Request { client, line, value, is_read, answer: Answer::Pending });
+        let request = Request { client, line, value, is_read, zxid: None, answer: Answer::Pending };
+        Rc::make_mut(&mut self.facts).requests.push(request);
         Ok(())
     }
 
@@ -258,7 +263,12 @@ impl Simulation {
     fn give(&mut self, command: Command) -> Result<(), CommandError> {
         self.world.command(&command)?;
         self.commands.push((self.world.events(), RunAction::Give(command)));
+        self.note_happenings();
         Ok(())
+    }
+
+    fn note_happenings(&mut self) {
+        self.history.extend(self.world.typed_trace().iter().filter_map(|record| Happening::of(&record.event)));
     }
 
     fn give_each(&mut self, command: &dyn Fn(ServerId) -> Command) -> Result<(), CommandError> {
@@ -275,7 +285,7 @@ impl Simulation {
     fn step_until(&mut self, end: Instant) -> Option<bool> {
         self.world.next_event_time().filter(|next| *next <= end)?;
         let stepped = self.world.step()?;
-        self.world.typed_trace();
+        self.note_happenings();
         Some(!stepped.quiet)
     }
 

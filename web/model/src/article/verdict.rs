@@ -13,34 +13,27 @@ pub enum Progress {
     Reached,
 }
 
+impl Progress {
+    pub(super) fn reached_if(is_reached: bool) -> Progress {
+        if is_reached { Progress::Reached } else { Progress::Open }
+    }
+}
+
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Verdict {
     pub progress: Progress,
     /// There is at least one.
     pub sentences: Vec<Sentence>,
     /// What the reader could do next.
-    pub hint: Key,
+    pub hint: Sentence,
 }
 
 impl Verdict {
-    pub fn open(sentence: Sentence, hint: Key) -> Verdict {
-        Verdict { progress: Progress::Open, sentences: vec![sentence], hint }
-    }
-
-    pub fn prevented(sentence: Sentence, hint: Key) -> Verdict {
-        Verdict { progress: Progress::Prevented, sentences: vec![sentence], hint }
-    }
-
-    pub fn reached(sentence: Sentence) -> Verdict {
-        Verdict { progress: Progress::Reached, sentences: vec![sentence], hint: Key::FigureHintReadOn }
-    }
-
     pub fn text(&self, texts: &Texts) -> String {
         let sentences: Vec<String> = self.sentences.iter().map(|sentence| sentence.text(texts)).collect();
         match texts.lang {
             Lang::En => sentences.join(" "),
-            // A Chinese line may break anywhere, so it need not part a server from its number.
-            Lang::Zh => sentences.concat().replace(' ', "\u{a0}"),
+            Lang::Zh => texts.unbroken(&sentences.concat()),
         }
     }
 }

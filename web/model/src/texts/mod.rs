@@ -178,6 +178,14 @@ impl Texts {
         }
     }
 
+    /// A Chinese line has other places to break, so it need not part a number from its word.
+    pub fn unbroken(&self, text: &str) -> String {
+        match self.lang {
+            Lang::En => text.into(),
+            Lang::Zh => text.replace(' ', "\u{a0}"),
+        }
+    }
+
     /// `servers 1, 2 and 3`.
     pub fn servers(&self, list: &[ServerId]) -> String {
         let key = if list.len() == 1 { Key::ListServer } else { Key::ListServers };

@@ -42,6 +42,8 @@ pub struct LiveFigure {
     failure: Option<CommandError>,
     /// A screen reader shouldn't announce the figures that only scroll by.
     is_used: bool,
+    /// Outside the window nothing moves. It goes on when the reader returns.
+    is_in_sight: bool,
     playhead: SharedPlayhead,
     frames: Option<FrameLoop>,
     reduced: Media,
@@ -60,6 +62,7 @@ impl Component for LiveFigure {
             picture: None,
             failure: None,
             is_used: false,
+            is_in_sight: false,
             playhead: SharedPlayhead::default(),
             frames: None,
             reduced: Media::of("(prefers-reduced-motion: reduce)"),
@@ -141,11 +144,13 @@ impl LiveFigure {
         match msg {
             Msg::Frame(at) => return self.frame(at),
             Msg::Resize(size) => self.size = size,
-            Msg::Sight(true) if self.run.is_some() => return Ok(false),
-            Msg::Sight(true) => _ = self.run(props)?,
-            // Outside the window nothing moves.
-            Msg::Sight(false) if self.frames.is_none() => return Ok(false),
-            Msg::Sight(false) | Msg::StopShow => self.run(props)?.stop(),
+            Msg::Sight(is_in_sight) => {
+                self.is_in_sight = is_in_sight;
+                if is_in_sight {
+                    self.run(props)?;
+                }
+            }
+            Msg::StopShow => self.run(props)?.stop(),
             Msg::Press(step) => self.run(props)?.press(step)?,
             Msg::StartAgain(rule_holds) => self.run(props)?.start_again(rule_holds)?,
             Msg::ShowMe => self.run(props)?.show_me()?,
@@ -182,7 +187,7 @@ impl LiveFigure {
 
         self.picture = Some(run.picture(self.size));
         self.playhead.set(Playhead { now: run.playhead(), is_reduced: false });
-        if run.is_moving() || run.is_showing() {
+        if self.is_in_sight && (run.is_moving() || run.is_showing()) {
             self.frames.get_or_insert_with(|| FrameLoop::start(ctx.link().callback(Msg::Frame)));
         } else {
             self.frames = None;

@@ -1,12 +1,15 @@
 //! The figures on watches, sessions and locks.
 
 use super::ONE;
-use crate::article::facts::{Claim, Client, Facts, Server};
+use crate::article::facts::{Claim, Client, Facts, Save, Server};
 use crate::article::figure::Cue::{self, Do};
-use crate::article::figure::{Figure, Offer, Rule, Topic, Turn};
+use crate::article::figure::{Figure, Offer, Rule, Topic};
+use crate::article::happening::Happening;
 use crate::article::moves::{A, B, Move};
-use crate::article::verdict::{Sentence, Verdict};
+use crate::article::turn::Turn;
+use crate::article::verdict::{Progress, Sentence};
 use crate::texts::Key;
+use zebu_core::sim::command::ClientId;
 
 pub(super) const WATCH: Figure = Figure {
     name: "watch",
@@ -18,26 +21,43 @@ pub(super) const WATCH: Figure = Figure {
     clients: &[(A, ONE), (B, ONE)],
     preparation: &[Move::Read(A)],
     offers: &[Offer::Requests],
-    judge: watch,
+    progress: |turn| Progress::reached_if(has_skipped(turn).is_some()),
+    statements: &[&[has_skipped, has_left_watch, has_fired, hears_nothing]],
+    hint: watch_hint,
     show: &[Do(Move::Write(B)), Do(Move::Write(B)), Do(Move::Read(A))],
 };
 
-fn watch(turn: &Turn<'_>) -> Verdict {
+/// While A's watch is there, nothing has changed since its last read.
+fn has_skipped(turn: &Turn<'_>) -> Option<Sentence> {
     let facts = turn.now;
-    let price = facts.server(ONE).and_then(Server::value).unwrap_or_default();
-    let sentence = |key| Sentence::new(key).with("v", &price);
-
-    if !facts.is_watched {
-        if turn.before.is_watched {
-            return Verdict::open(sentence(Key::FigureWatchFired), Key::FigureWatchHintChoice);
-        }
-        return Verdict::open(sentence(Key::FigureWatchSilent), Key::FigureWatchHintRead);
-    }
-
     let was_read = |value: &str| facts.requests.iter().any(|request| request.is_read && request.value == value);
-    match facts.confirmed().find(|write| !was_read(&write.value)) {
-        Some(write) => Verdict::reached(sentence(Key::FigureWatchSkipped).with("skipped", &write.value)),
-        None => Verdict::open(sentence(Key::FigureWatchSet), Key::FigureWatchHintWrite),
+    let skipped = facts.confirmed().find(|write| !was_read(&write.value)).filter(|_| facts.is_watched)?;
+    Some(about_price(facts, Key::FigureWatchSkipped).with("skipped", &skipped.value))
+}
+
+fn has_left_watch(turn: &Turn<'_>) -> Option<Sentence> {
+    turn.now.is_watched.then(|| about_price(turn.now, Key::FigureWatchSet))
+}
+
+fn has_fired(turn: &Turn<'_>) -> Option<Sentence> {
+    (turn.before.is_watched && !turn.now.is_watched).then(|| Sentence::new(Key::FigureWatchFired))
+}
+
+fn hears_nothing(turn: &Turn<'_>) -> Option<Sentence> {
+    (!turn.before.is_watched && !turn.now.is_watched).then(|| about_price(turn.now, Key::FigureWatchSilent))
+}
+
+fn about_price(facts: &Facts, key: Key) -> Sentence {
+    Sentence::new(key).with("v", &facts.server(ONE).and_then(Server::value).unwrap_or_default())
+}
+
+fn watch_hint(turn: &Turn<'_>) -> Option<Sentence> {
+    if turn.now.is_watched {
+        turn.suggest(Key::FigureWatchHintWrite, &[Move::Write(B)])
+    } else if has_fired(turn).is_some() {
+        turn.suggest(Key::FigureWatchHintChoice, &[Move::Write(B), Move::Read(A)])
+    } else {
+        turn.suggest(Key::FigureWatchHintRead, &[Move::Read(A)])
     }
 }
 
@@ -51,7 +71,9 @@ pub(super) const LOCK: Figure = Figure {
     clients: &[(A, ONE), (B, ONE)],
     preparation: &[],
     offers: &[Offer::Requests, Offer::Crashes, Offer::Wait],
-    judge: lock,
+    progress: |turn| Progress::reached_if(is_inherited(turn).is_some()),
+    statements: &[&[is_orphaned, is_inherited, has_expired, is_awaited, is_held, is_free]],
+    hint: lock_hint,
     show: &[
         Do(Move::Lock(A)),
         Do(Move::Lock(B)),
@@ -62,40 +84,62 @@ pub(super) const LOCK: Figure = Figure {
     ],
 };
 
-fn lock(turn: &Turn<'_>) -> Verdict {
-    let facts = turn.now;
-    let crashed_owner = facts.clients.iter().find(|own| own.has_crashed && matches!(own.claim, Claim::Holds(_)));
-    let survivors = facts.clients.iter().filter(|client| !client.has_crashed).count();
+fn is_orphaned(turn: &Turn<'_>) -> Option<Sentence> {
+    let owner = owner(turn.now).filter(|owner| owner.has_crashed)?;
+    Some(Sentence::new(Key::FigureLockOrphaned).with("owner", &owner.id))
+}
 
-    let Some(owner) = facts.lock_owner.and_then(|id| facts.client(id)) else {
-        let sentence = match crashed_owner {
-            Some(crashed) => Sentence::new(Key::FigureLockExpired).with("c", &crashed.id),
-            None => Sentence::new(Key::FigureLockFree),
-        };
-        let can_win = survivors == 2 || (survivors == 1 && crashed_owner.is_some());
-        return Verdict::open(sentence, if can_win { Key::FigureLockHintAsk } else { Key::FigureHintAgain });
-    };
+fn is_inherited(turn: &Turn<'_>) -> Option<Sentence> {
+    let [.., Happening::Locked(earlier), Happening::Locked(heir)] = uses_of_lock(turn)[..] else { return None };
+    let is_owner = turn.now.lock_owner == Some(heir);
+    is_owner.then(|| Sentence::new(Key::FigureLockInherited).with("owner", &heir).with("c", &earlier))
+}
 
-    let sentence = |key| Sentence::new(key).with("owner", &owner.id);
-    if owner.has_crashed {
-        let hint = if survivors == 0 { Key::FigureHintAgain } else { Key::FigureHintWait };
-        return Verdict::open(sentence(Key::FigureLockOrphaned), hint);
-    }
-    if let Some(crashed) = crashed_owner {
-        return Verdict::reached(sentence(Key::FigureLockInherited).with("c", &crashed.id));
-    }
-    if survivors == 1 {
-        return Verdict::open(sentence(Key::FigureLockHeld), Key::FigureLockHintAgain);
-    }
+/// If its last owner has not deleted the znode, the end of its session has.
+fn has_expired(turn: &Turn<'_>) -> Option<Sentence> {
+    let [.., Happening::Locked(client)] = uses_of_lock(turn)[..] else { return None };
+    turn.now.lock_owner.is_none().then(|| Sentence::new(Key::FigureLockExpired).with("c", &client))
+}
 
-    match waiting(facts) {
-        Some(other) => Verdict::open(sentence(Key::FigureLockWaits).with("c", &other.id), Key::FigureLockHintCrash),
-        None => Verdict::open(sentence(Key::FigureLockHeld), Key::FigureLockHintOther),
-    }
+fn is_awaited(turn: &Turn<'_>) -> Option<Sentence> {
+    let (owner, other) = (owner(turn.now)?, waiting(turn.now)?);
+    Some(Sentence::new(Key::FigureLockWaits).with("owner", &owner.id).with("c", &other.id))
+}
+
+fn is_held(turn: &Turn<'_>) -> Option<Sentence> {
+    Some(Sentence::new(Key::FigureLockHeld).with("owner", &owner(turn.now)?.id))
+}
+
+fn is_free(turn: &Turn<'_>) -> Option<Sentence> {
+    turn.now.lock_owner.is_none().then(|| Sentence::new(Key::FigureLockFree))
+}
+
+fn uses_of_lock(turn: &Turn<'_>) -> Vec<Happening> {
+    let is_use = |happening: &Happening| matches!(happening, Happening::Locked(_) | Happening::Unlocked(_));
+    turn.history.iter().copied().filter(is_use).collect()
+}
+
+fn owner(facts: &Facts) -> Option<&Client> {
+    facts.client(facts.lock_owner?)
 }
 
 fn waiting(facts: &Facts) -> Option<&Client> {
-    facts.clients.iter().find(|client| client.claim == Claim::Waits)
+    facts.clients.iter().find(|client| client.claim == Claim::Waits && !client.has_crashed)
+}
+
+fn lock_hint(turn: &Turn<'_>) -> Option<Sentence> {
+    let facts = turn.now;
+    let survivors = facts.clients.iter().filter(|client| !client.has_crashed).count();
+    let asks = |step| matches!(step, Move::Lock(_));
+
+    match owner(facts) {
+        _ if survivors == 0 => None,
+        None if survivors == 2 || has_expired(turn).is_some() => turn.suggest_any(Key::FigureLockHintAsk, asks),
+        Some(owner) if owner.has_crashed => turn.suggest(Key::FigureHintWait, &[Move::Wait]),
+        Some(owner) if waiting(facts).is_some() => turn.suggest(Key::FigureLockHintCrash, &[Move::Crash(owner.id)]),
+        Some(_) if survivors == 2 => turn.suggest_any(Key::FigureLockHintOther, asks),
+        Some(_) | None => Some(Sentence::new(Key::FigureLockHintAgain)),
+    }
 }
 
 pub(super) const FENCING: Figure = Figure {
@@ -108,7 +152,17 @@ pub(super) const FENCING: Figure = Figure {
     clients: &[(A, ONE), (B, ONE)],
     preparation: &[Move::Lock(A), Move::Lock(B)],
     offers: &[Offer::Requests, Offer::ClientPause, Offer::Wait],
-    judge: fencing,
+    progress: |turn| Progress::reached_if(has_overwritten(turn).is_some()),
+    statements: &[&[
+        has_overwritten,
+        is_refused,
+        is_let_through,
+        has_higher_token,
+        has_learned,
+        has_lost_lock,
+        has_lock,
+    ]],
+    hint: |turn| Some(fencing_hint(turn).unwrap_or(Sentence::new(Key::FigureFencingHintAgain))),
     show: &[
         Do(Move::PauseClient(A)),
         Do(Move::Wait),
@@ -124,24 +178,61 @@ pub(super) const FENCING: Figure = Figure {
     ],
 };
 
-fn fencing(turn: &Turn<'_>) -> Verdict {
-    let facts = turn.now;
-    let has_saved_b = facts.plan.saves.iter().any(|save| save.client == B);
-    match facts.plan.saves.last().filter(|save| save.client == A && has_saved_b) {
-        Some(save) if save.is_accepted => return Verdict::reached(Sentence::new(Key::FigureFencingOverwritten)),
-        Some(_) => return Verdict::prevented(Sentence::new(Key::FigureFencingRefused), Key::FigureHintRuleOff),
-        None => {}
-    }
+fn has_overwritten(turn: &Turn<'_>) -> Option<Sentence> {
+    let plan = &turn.now.plan;
+    (plan.current()?.client == A && has_saved(turn.now, B)).then(|| Sentence::new(Key::FigureFencingOverwritten))
+}
 
-    let is_paused = facts.client(A).is_some_and(|client| client.is_paused);
-    let believes = facts.client(A).is_some_and(|client| matches!(client.claim, Claim::Holds(_)));
-    let (key, hint) = match facts.lock_owner {
-        _ if !believes => (Key::FigureFencingLearned, Key::FigureFencingHintAgain),
-        Some(A) if is_paused => (Key::FigureFencingPaused, Key::FigureHintWait),
-        Some(A) => (Key::FigureFencingHolds, Key::FigureFencingHintPause),
-        _ if !has_saved_b => (Key::FigureFencingBoth, Key::FigureFencingHintB),
-        _ if is_paused => (Key::FigureFencingSaved, Key::FigureFencingHintWake),
-        _ => (Key::FigureFencingAwake, Key::FigureFencingHintA),
+fn is_refused(turn: &Turn<'_>) -> Option<Sentence> {
+    (!new_save(turn, A)?.is_accepted).then(|| Sentence::new(Key::FigureFencingRefused))
+}
+
+fn is_let_through(turn: &Turn<'_>) -> Option<Sentence> {
+    let is_late = new_save(turn, A)?.is_accepted && turn.now.lock_owner != Some(A) && !has_saved(turn.now, B);
+    is_late.then(|| Sentence::new(Key::FigureFencingUnnoticed))
+}
+
+fn has_higher_token(turn: &Turn<'_>) -> Option<Sentence> {
+    new_save(turn, B).map(|_| Sentence::new(Key::FigureFencingSaved))
+}
+
+fn has_learned(turn: &Turn<'_>) -> Option<Sentence> {
+    believer(turn.now).is_none().then(|| Sentence::new(Key::FigureFencingLearned))
+}
+
+fn has_lost_lock(turn: &Turn<'_>) -> Option<Sentence> {
+    let client = believer(turn.now).filter(|_| turn.now.lock_owner == Some(B))?;
+    Some(Sentence::new(if client.is_paused { Key::FigureFencingBoth } else { Key::FigureFencingAwake }))
+}
+
+fn has_lock(turn: &Turn<'_>) -> Option<Sentence> {
+    let client = believer(turn.now).filter(|_| turn.now.lock_owner == Some(A))?;
+    Some(Sentence::new(if client.is_paused { Key::FigureFencingPaused } else { Key::FigureFencingHolds }))
+}
+
+/// A, for as long as it believes that it has the lock.
+fn believer(facts: &Facts) -> Option<&Client> {
+    facts.client(A).filter(|client| matches!(client.claim, Claim::Holds(_)))
+}
+
+fn has_saved(facts: &Facts, client: ClientId) -> bool {
+    facts.plan.saves.iter().any(|save| save.client == client)
+}
+
+/// What a client has sent to the seating plan in this turn.
+fn new_save<'a>(turn: &Turn<'a>, client: ClientId) -> Option<&'a Save> {
+    turn.now.plan.saves.last().filter(|_| turn.last == Some(Move::Save(client)))
+}
+
+fn fencing_hint(turn: &Turn<'_>) -> Option<Sentence> {
+    let facts = turn.now;
+    let is_paused = believer(facts)?.is_paused;
+    let (key, step) = match facts.lock_owner {
+        Some(A) if is_paused => (Key::FigureHintWait, Move::Wait),
+        Some(A) => (Key::FigureFencingHintPause, Move::PauseClient(A)),
+        _ if !has_saved(facts, B) => (Key::FigureFencingHintB, Move::Save(B)),
+        _ if is_paused => (Key::FigureFencingHintWake, Move::WakeClient(A)),
+        _ => (Key::FigureFencingHintA, Move::Save(A)),
     };
-    Verdict::open(Sentence::new(key), hint)
+    turn.suggest(key, &[step])
 }

@@ -1,12 +1,15 @@
 //! The figures on what a new leader inherits.
 
-use super::{ONE, THREE, TWO};
-use crate::article::facts::Server;
+use super::{ONE, THREE, TWO, leaders};
+use crate::article::facts::Facts;
 use crate::article::figure::Cue::{self, Do};
-use crate::article::figure::{Figure, Offer, Topic, Turn};
+use crate::article::figure::{Figure, Offer, Topic};
+use crate::article::happening::Happening;
 use crate::article::moves::{A, Move};
-use crate::article::verdict::{Sentence, Verdict};
+use crate::article::turn::Turn;
+use crate::article::verdict::{Progress, Sentence};
 use crate::texts::Key;
+use zebu_core::protocol_event::{SyncKind, VoteCriterion};
 
 /// The first write of a preparation, which one server misses.
 const MISSED: &str = "20";
@@ -24,7 +27,12 @@ pub(super) const ELECTION: Figure = Figure {
     clients: &[(A, THREE)],
     preparation: &[Move::Stop(TWO), Move::Write(A)],
     offers: &[Offer::Stops],
-    judge: election,
+    progress: election_progress,
+    statements: &[
+        &[has_won, has_joined, leads_without_two, votes_alone, leaders::no_leader, all_have_it, leaders::leads],
+        &[has_got_it_from_winner],
+    ],
+    hint: election_hint,
     show: &[
         Do(Move::Stop(THREE)),
         Do(Move::Stop(ONE)),
@@ -35,39 +43,75 @@ pub(super) const ELECTION: Figure = Figure {
     ],
 };
 
-fn election(turn: &Turn<'_>) -> Verdict {
-    let facts = turn.now;
-    let sentence = |key| Sentence::new(key).with("v", &MISSED);
-    if facts.leaderships.iter().skip(1).any(|later| later.log.iter().all(|entry| entry.value != MISSED)) {
-        return Verdict::reached(sentence(Key::FigureElectionLost));
-    }
-
-    let is_behind = !facts.holders(MISSED).contains(&TWO);
-    let Some(leader) = facts.leader() else {
-        if is_behind && facts.running() == [TWO] {
-            return Verdict::prevented(sentence(Key::FigureElectionAlone), Key::FigureElectionHintSecond);
-        }
-        let hint = if is_behind { Key::FigureElectionHintStart } else { Key::FigureHintAgain };
-        return Verdict::open(Sentence::new(Key::FigureNoLeader), hint);
-    };
-
-    let of_leader = |key| sentence(key).with("s", &leader.id);
-    match (turn.receivers(MISSED).is_empty(), turn.has_new_leader()) {
-        _ if is_behind => Verdict::open(of_leader(Key::FigureElectionBehind), Key::FigureElectionHintStop),
-        (false, true) => Verdict::prevented(of_leader(Key::FigureElectionNewer), Key::FigureHintImpossibleAgain),
-        (false, false) => Verdict::prevented(of_leader(Key::FigureElectionJoined), Key::FigureElectionHintFirst),
-        (true, true) if is_tie(turn, leader) => {
-            Verdict::prevented(of_leader(Key::FigureElectionTie), Key::FigureHintImpossibleAgain)
-        }
-        (true, _) => Verdict::prevented(of_leader(Key::FigureElectionAll), Key::FigureHintImpossibleAgain),
+fn election_progress(turn: &Turn<'_>) -> Progress {
+    if turn.now.leaderships.iter().skip(1).any(|later| !later.has(MISSED)) {
+        Progress::Reached
+    } else if !is_two_behind(turn.now) || votes_alone(turn).is_some() {
+        Progress::Prevented
+    } else {
+        Progress::Open
     }
 }
 
-/// Whether the voters were all in one epoch, and the highest number has won.
-fn is_tie(turn: &Turn<'_>, leader: &Server) -> bool {
-    let voters = turn.now.running();
-    let epoch = |id| turn.before.server(id).map(|server| server.epoch);
-    voters.last() == Some(&leader.id) && voters.iter().all(|id| epoch(*id) == epoch(leader.id))
+fn is_two_behind(facts: &Facts) -> bool {
+    !facts.holders(MISSED).contains(&TWO)
+}
+
+/// The reason is that of the vote itself. The figure shows neither epochs nor the entries of sessions.
+fn has_won(turn: &Turn<'_>) -> Option<Sentence> {
+    let winner = turn.now.leader().filter(|_| turn.has_new_leader())?.id;
+    let (loser, criterion) = turn.news.iter().find_map(|happening| match *happening {
+        Happening::Yielded { server, to, by } if to == winner => Some((server, by)),
+        _ => None,
+    })?;
+
+    let key = match criterion {
+        VoteCriterion::Epoch => Key::FigureElectionLater,
+        VoteCriterion::Zxid if turn.has_received(loser, MISSED) => Key::FigureElectionNewer,
+        VoteCriterion::Zxid => return None,
+        VoteCriterion::ServerId => Key::FigureElectionTie,
+    };
+    Some(Sentence::new(key).with("s", &winner).with("other", &loser))
+}
+
+fn has_got_it_from_winner(turn: &Turn<'_>) -> Option<Sentence> {
+    (turn.has_new_leader() && turn.has_received(TWO, MISSED)).then(|| about_missed(Key::FigureElectionGot))
+}
+
+fn has_joined(turn: &Turn<'_>) -> Option<Sentence> {
+    (!turn.has_new_leader() && turn.has_received(TWO, MISSED)).then(|| about_missed(Key::FigureElectionJoined))
+}
+
+fn leads_without_two(turn: &Turn<'_>) -> Option<Sentence> {
+    let leader = turn.now.leader().filter(|_| is_two_behind(turn.now))?;
+    Some(about_missed(Key::FigureElectionBehind).with("s", &leader.id))
+}
+
+fn votes_alone(turn: &Turn<'_>) -> Option<Sentence> {
+    (turn.now.running() == [TWO]).then(|| Sentence::new(Key::FigureElectionAlone))
+}
+
+fn all_have_it(turn: &Turn<'_>) -> Option<Sentence> {
+    turn.now.servers.iter().all(|server| server.has(MISSED)).then(|| about_missed(Key::FigureElectionAll))
+}
+
+fn about_missed(key: Key) -> Sentence {
+    Sentence::new(key).with("v", &MISSED)
+}
+
+fn election_hint(turn: &Turn<'_>) -> Option<Sentence> {
+    if has_joined(turn).is_some() {
+        return Some(Sentence::new(Key::FigureElectionHintFirst));
+    }
+    if !is_two_behind(turn.now) {
+        return Some(Sentence::new(Key::FigureHintImpossibleAgain));
+    }
+    if let Some(leader) = turn.now.leader() {
+        return turn.suggest(Key::FigureElectionHintStop, &[Move::Stop(leader.id)]);
+    }
+
+    turn.suggest(Key::FigureElectionHintStart, &[Move::Start(TWO)])
+        .or_else(|| turn.suggest_any(Key::FigureElectionHintSecond, |step| matches!(step, Move::Start(_))))
 }
 
 pub(super) const CATCHING_UP: Figure = Figure {
@@ -88,7 +132,18 @@ pub(super) const CATCHING_UP: Figure = Figure {
         Move::Repair(TWO, THREE),
     ],
     offers: &[Offer::Requests, Offer::Stops],
-    judge: catching_up,
+    progress: |turn| Progress::reached_if(turn.now.holders(UNKNOWN).is_empty()),
+    statements: &[&[
+        is_removed,
+        has_survived,
+        has_sent_missed,
+        has_caught_up,
+        knows_nothing,
+        all_are_stopped,
+        leaders::leads,
+        leaders::no_leader,
+    ]],
+    hint: catching_up_hint,
     show: &[
         Do(Move::Start(THREE)),
         Do(Move::Start(TWO)),
@@ -104,25 +159,62 @@ pub(super) const CATCHING_UP: Figure = Figure {
     ],
 };
 
-fn catching_up(turn: &Turn<'_>) -> Verdict {
-    let facts = turn.now;
-    let sentence = |key| Sentence::new(key).with("v", &UNKNOWN);
-    if facts.holders(UNKNOWN).is_empty() {
-        let has_snapshot =
-            facts.server(THREE).is_some_and(|old| !old.removed.is_empty() && old.has_new_snapshot(turn.before));
-        let key = if has_snapshot { Key::FigureRecoverySnapshot } else { Key::FigureRecoveryRemoved };
-        return Verdict { hint: Key::FigureRecoveryHintOther, ..Verdict::reached(sentence(key)) };
-    }
-    if facts.leaderships.iter().any(|leadership| leadership.log.iter().any(|entry| entry.value == UNKNOWN)) {
-        return Verdict::open(sentence(Key::FigureRecoverySurvived), Key::FigureRecoveryHintAgain);
+fn is_removed(turn: &Turn<'_>) -> Option<Sentence> {
+    if !turn.now.holders(UNKNOWN).is_empty() || turn.before.holders(UNKNOWN).is_empty() {
+        return None;
     }
 
-    let Some(leader) = facts.leader() else {
-        if turn.last.is_none() {
-            return Verdict::open(sentence(Key::FigureRecoveryStart), Key::FigureRecoveryHintStart);
-        }
-        return Verdict::open(Sentence::new(Key::FigureNoLeader), Key::FigureRecoveryHintSecond);
-    };
-    let key = if turn.receivers(MISSED).is_empty() { Key::FigureRecoveryWithout } else { Key::FigureRecoverySent };
-    Verdict::open(sentence(key).with("s", &leader.id), Key::FigureRecoveryHintOld)
+    let key = turn.news.iter().find_map(|happening| match *happening {
+        Happening::Synchronised { server: THREE, by: SyncKind::Snap } => Some(Key::FigureRecoverySnapshot),
+        Happening::Synchronised { server: THREE, by: SyncKind::Trunc } => Some(Key::FigureRecoveryRemoved),
+        _ => None,
+    })?;
+    Some(about_unknown(key))
+}
+
+fn has_survived(turn: &Turn<'_>) -> Option<Sentence> {
+    (is_inherited(turn.now) && !is_inherited(turn.before)).then(|| about_unknown(Key::FigureRecoverySurvived))
+}
+
+fn is_inherited(facts: &Facts) -> bool {
+    facts.leaderships.iter().any(|leadership| leadership.has(UNKNOWN))
+}
+
+fn has_caught_up(turn: &Turn<'_>) -> Option<Sentence> {
+    let Some(Move::Start(server)) = turn.last.filter(|_| !turn.has_new_leader()) else { return None };
+    let has_leader = turn.now.working().contains(&server);
+    has_leader.then(|| Sentence::new(Key::FigureRecoveryCaughtUp).with("s", &server))
+}
+
+fn has_sent_missed(turn: &Turn<'_>) -> Option<Sentence> {
+    let leader = turn.now.leader().filter(|_| turn.has_received(ONE, MISSED))?;
+    Some(Sentence::new(Key::FigureRecoverySent).with("s", &leader.id))
+}
+
+fn knows_nothing(turn: &Turn<'_>) -> Option<Sentence> {
+    let leader = turn.now.leader().filter(|leader| !leader.has(UNKNOWN))?;
+    Some(about_unknown(Key::FigureRecoveryWithout).with("s", &leader.id))
+}
+
+fn all_are_stopped(turn: &Turn<'_>) -> Option<Sentence> {
+    let facts = turn.now;
+    let is_as_at_first = !facts.holders(MISSED).contains(&ONE) && facts.holders(UNKNOWN) == [THREE];
+    (facts.running().is_empty() && is_as_at_first).then(|| about_unknown(Key::FigureRecoveryStart))
+}
+
+fn about_unknown(key: Key) -> Sentence {
+    Sentence::new(key).with("v", &UNKNOWN)
+}
+
+fn catching_up_hint(turn: &Turn<'_>) -> Option<Sentence> {
+    let facts = turn.now;
+    if is_inherited(facts) {
+        return Some(Sentence::new(Key::FigureRecoveryHintAgain));
+    }
+    if facts.leader().is_some() {
+        return turn.suggest(Key::FigureRecoveryHintOld, &[Move::Start(THREE)]);
+    }
+
+    let key = if facts.running().is_empty() { Key::FigureRecoveryHintStart } else { Key::FigureRecoveryHintSecond };
+    turn.suggest_any(key, |step| matches!(step, Move::Start(_)))
 }

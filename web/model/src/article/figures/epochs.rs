@@ -1,11 +1,12 @@
 //! The figure in which a replaced leader wakes up.
 
-use super::{THREE, TWO};
+use super::{THREE, TWO, leaders};
 use crate::article::facts::{Facts, Role, Server};
 use crate::article::figure::Cue::{self, Do};
-use crate::article::figure::{Figure, Offer, Rule, Topic, Turn};
+use crate::article::figure::{Figure, Offer, Rule, Topic};
 use crate::article::moves::{A, Move};
-use crate::article::verdict::{Sentence, Verdict};
+use crate::article::turn::Turn;
+use crate::article::verdict::{Progress, Sentence};
 use crate::texts::Key;
 
 pub(super) const EPOCHS: Figure = Figure {
@@ -18,100 +19,136 @@ pub(super) const EPOCHS: Figure = Figure {
     clients: &[(A, THREE)],
     preparation: &[Move::Pause(THREE), Move::Wait, Move::Write(A)],
     offers: &[Offer::Requests, Offer::Pauses],
-    judge: epochs,
+    progress: |turn| Progress::reached_if(two_prices(turn).or_else(|| is_committed_after_all(turn)).is_some()),
+    statements: &[
+        &[has_gone_back],
+        &[
+            two_prices,
+            is_committed_after_all,
+            has_kept_promise,
+            found_no_follower,
+            leads,
+            is_paused,
+            leaders::no_leader,
+        ],
+        &[is_removed, is_not_sent, still_believes],
+    ],
+    hint: |turn| Some(hint(turn).unwrap_or(Sentence::new(Key::FigureEpochsHintOrder))),
     show: &[Do(Move::Pause(TWO)), Do(Move::Wake(THREE)), Cue::Rule(false), Do(Move::Pause(TWO)), Do(Move::Wake(THREE))],
 };
 
-fn epochs(turn: &Turn<'_>) -> Verdict {
+fn has_gone_back(turn: &Turn<'_>) -> Option<Sentence> {
+    let was_later = |server: &&Server| turn.before.server(server.id).is_some_and(|before| before.epoch > server.epoch);
+    Some(about(turn.now.servers.iter().find(was_later)?, Key::FigureEpochsGoneBack))
+}
+
+/// The harm: a write is committed that a leader of a later epoch has begun without.
+fn is_committed_after_all(turn: &Turn<'_>) -> Option<Sentence> {
     let facts = turn.now;
-    if let Some(verdict) = two_histories(turn).or_else(|| after_waking(turn)).or_else(|| while_replaced(facts)) {
-        return verdict;
+    let write = facts.requests.iter().find(|write| facts.is_committed(&write.value) && facts.is_left_out(write))?;
+    Some(Sentence::new(Key::FigureEpochsCommitted).with("v", &write.value).with("epoch", &write.zxid?.epoch()))
+}
+
+/// The same harm, while the other leader is paused. Without the rule, the two may even have the same epoch.
+fn two_prices(turn: &Turn<'_>) -> Option<Sentence> {
+    let facts = turn.now;
+    let price = facts.leader()?.log.iter().rfind(|entry| entry.is_committed)?;
+    let is_rival =
+        |server: &&Server| server.is_paused && server.role == Role::Leader && server.epoch >= price.zxid.epoch();
+    let rival = facts.servers.iter().filter(is_rival).find(|rival| !rival.has(&price.value))?;
+    Some(about(rival, Key::FigureEpochsUnknown).with("v", &price.value))
+}
+
+fn has_kept_promise(turn: &Turn<'_>) -> Option<Sentence> {
+    let old = woken_leader(turn.before, turn.last?)?;
+    let leader = turn.now.leader().filter(|_| turn.rule_holds && turn.has_new_leader())?;
+    let has_promised = turn.before.server(leader.id)?.epoch > old.epoch;
+    has_promised.then(|| Sentence::new(Key::FigureEpochsOutvoted).with("s", &leader.id).with("epoch", &old.epoch))
+}
+
+fn found_no_follower(turn: &Turn<'_>) -> Option<Sentence> {
+    let old = woken_leader(turn.before, turn.last?)?;
+    let leader = turn.now.leader().filter(|_| !turn.has_new_leader())?;
+    let follows = turn.now.server(old.id)?.role == Role::Follower(leader.id);
+    follows.then(|| about(leader, Key::FigureEpochsIgnored).with("old", &old.id))
+}
+
+fn leads(turn: &Turn<'_>) -> Option<Sentence> {
+    Some(about(turn.now.leader()?, Key::FigureEpochsLeads))
+}
+
+fn is_paused(turn: &Turn<'_>) -> Option<Sentence> {
+    Some(about(latest_leader(turn.now).filter(|leader| leader.is_paused)?, Key::FigureEpochsPaused))
+}
+
+fn is_removed(turn: &Turn<'_>) -> Option<Sentence> {
+    let mut removed = turn.now.servers.iter().flat_map(|server| &server.removed);
+    let entry = removed.find(|entry| turn.now.holders(&entry.value).is_empty())?;
+    Some(Sentence::new(Key::FigureEpochsRemoved).with("v", &entry.value))
+}
+
+fn is_not_sent(turn: &Turn<'_>) -> Option<Sentence> {
+    let write = turn.now.last_request(A).filter(|_| turn.now.is_waiting(A) && turn.now.server_of(A).is_none())?;
+    Some(Sentence::new(Key::FigureWriteNotSent).with("v", &write.value))
+}
+
+fn still_believes(turn: &Turn<'_>) -> Option<Sentence> {
+    let old = replaced(turn.now).find(|old| old.is_paused)?;
+    Some(Sentence::new(Key::FigureEpochsReplaced).with("old", &old.id))
+}
+
+fn hint(turn: &Turn<'_>) -> Option<Sentence> {
+    let facts = turn.now;
+    let old = replaced(facts).next()?;
+    if !old.is_paused {
+        return turn.suggest(Key::FigureHintWrite, &[Move::Write(A)]);
+    }
+    // Only the first write waits at an old leader. Once that has been read, there is nothing to commit.
+    if old.id != THREE || facts.requests.first()?.zxid.is_some() {
+        return None;
     }
 
-    let Some(leader) = facts.leader() else {
-        return Verdict::open(Sentence::new(Key::FigureNoLeader), Key::FigureEpochsHintWakeOther);
-    };
-    let of_leader = |key| Sentence::new(key).with("s", &leader.id).with("epoch", &leader.epoch);
-    if leader.is_paused {
-        Verdict::open(of_leader(Key::FigureEpochsPaused), Key::FigureEpochsHintWakeOther)
-    } else {
-        Verdict::open(of_leader(Key::FigureEpochsLeads), Key::FigureHintAgain)
+    if let Some(successor) = facts.leader() {
+        return turn.suggest(Key::FigureEpochsHintSuccessor, &[Move::Pause(successor.id)]);
     }
+    if facts.servers.iter().any(|server| !server.is_paused) {
+        return Some(turn.suggest(Key::FigureEpochsHintWake, &[Move::Wake(old.id)])?.with("old", &old.id));
+    }
+    turn.suggest_any(Key::FigureEpochsHintWakeOther, |step| matches!(step, Move::Wake(id) if id != old.id))
 }
 
-/// An old leader has committed a write while its successor was paused.
-fn two_histories(turn: &Turn<'_>) -> Option<Verdict> {
-    let facts = turn.now;
-    let latest = facts.leaderships.last()?;
-    let successor = facts.server(latest.leader).filter(|server| server.is_paused && server.role == Role::Leader)?;
-    let write = facts.confirmed().find(|write| !successor.has(&write.value))?;
-
-    let sentence = Sentence::new(Key::FigureEpochsUnknown).with("v", &write.value).with("s", &successor.id);
-    let mut verdict = Verdict::reached(sentence);
-    verdict.sentences.splice(..0, broken_promise(turn));
-    Some(verdict)
+fn about(server: &Server, key: Key) -> Sentence {
+    Sentence::new(key).with("s", &server.id).with("epoch", &server.epoch)
 }
 
-/// A server has just gone back to an earlier epoch.
-fn broken_promise(turn: &Turn<'_>) -> Option<Sentence> {
-    let has_gone_back =
-        |server: &&Server| turn.before.server(server.id).is_some_and(|before| before.epoch > server.epoch);
-    let server = turn.now.servers.iter().find(has_gone_back)?;
-    Some(Sentence::new(Key::FigureEpochsGoneBack).with("s", &server.id).with("epoch", &server.epoch))
+/// The leader of the latest epoch, unless it has given up.
+fn latest_leader(facts: &Facts) -> Option<&Server> {
+    let latest = facts.leaderships.iter().max_by_key(|leadership| leadership.epoch)?;
+    facts.server(latest.leader).filter(|server| server.role == Role::Leader && server.epoch == latest.epoch)
 }
 
-/// A replaced leader has just woken up, and has given up.
-fn after_waking(turn: &Turn<'_>) -> Option<Verdict> {
-    let old = replaced(turn.before).filter(|old| turn.last == Some(Move::Wake(old.id)))?;
-    let leader = turn.now.leader().filter(|leader| !leader.is_paused && leader.id != old.id)?;
-    let sentence = |key| Sentence::new(key).with("old", &old.id).with("s", &leader.id).with("epoch", &old.epoch);
-
-    let has_promised = turn.rule_holds && turn.before.server(leader.id)?.epoch > old.epoch;
-    let mut verdict = if turn.has_new_leader() && has_promised {
-        Verdict::prevented(sentence(Key::FigureEpochsOutvoted), Key::FigureHintRuleOff)
-    } else {
-        turn.now.server(old.id).filter(|old| old.role == Role::Follower(leader.id))?;
-        Verdict::open(sentence(Key::FigureEpochsIgnored), Key::FigureEpochsHintOrder)
-    };
-
-    let removed = turn.now.server(old.id)?.removed.last();
-    verdict.sentences.extend(removed.map(|entry| Sentence::new(Key::FigureEpochsRemoved).with("v", &entry.value)));
-    Some(verdict)
+/// The servers that believe that they lead, although another one has begun a later epoch.
+fn replaced(facts: &Facts) -> impl Iterator<Item = &Server> {
+    let has_successor = |server: &Server| facts.leaderships.iter().any(|later| later.epoch > server.epoch);
+    facts.servers.iter().filter(move |server| server.role == Role::Leader && has_successor(server))
 }
 
-fn while_replaced(facts: &Facts) -> Option<Verdict> {
-    let (old, latest) = (replaced(facts)?, facts.leaderships.last()?);
-    let sentence = |key| Sentence::new(key).with("old", &old.id).with("s", &latest.leader).with("epoch", &latest.epoch);
-
-    let successor = facts.server(latest.leader).filter(|server| server.role == Role::Leader)?;
-    Some(if successor.is_paused {
-        Verdict::open(sentence(Key::FigureEpochsBothPaused), Key::FigureEpochsHintWake)
-    } else if facts.is_waiting(A) && facts.confirmed().all(|write| old.has(&write.value)) {
-        Verdict::open(sentence(Key::FigureEpochsReplaced), Key::FigureEpochsHintSuccessor)
-    } else {
-        Verdict::open(sentence(Key::FigureEpochsReplaced), Key::FigureEpochsHintOrder)
-    })
+/// The replaced leader that this move wakes.
+pub(in crate::article) fn woken_leader(before: &Facts, step: Move) -> Option<&Server> {
+    replaced(before).find(|old| step == Move::Wake(old.id))
 }
 
-/// A paused server that believes that it leads, although another one has led since.
-fn replaced(facts: &Facts) -> Option<&Server> {
-    let latest = facts.leaderships.last()?;
-    facts.servers.iter().find(|own| own.role == Role::Leader && own.is_paused && own.id != latest.leader)
-}
-
-/// What a replaced leader does when it has woken up. That is the point of the figure, but is over before the servers rest.
-pub(in crate::article) fn remark(topic: Topic, facts: &Facts) -> Option<Sentence> {
-    let (latest, earlier) = facts.leaderships.split_last().filter(|_| topic == Topic::Epochs)?;
-    let old = facts.server(earlier.last()?.leader).filter(|old| !old.is_paused && old.epoch < latest.epoch)?;
+/// What that leader does. That is the point of the figure, but is over before the servers rest.
+pub(in crate::article) fn remark(woken: &Server, facts: &Facts) -> Option<Sentence> {
+    let old = facts.server(woken.id).filter(|old| !old.is_paused && old.epoch == woken.epoch)?;
     let write = old.log.last().filter(|entry| !entry.is_committed);
-    let is_followed = facts.servers.iter().any(|own| own.id != old.id && own.epoch == old.epoch && !own.is_paused);
 
     let key = match old.role {
-        Role::Leader if is_followed => Key::FigureEpochsFollowed,
+        Role::Leader if facts.is_followed(old.id) => Key::FigureEpochsFollowed,
         Role::Leader if write.is_some() => Key::FigureEpochsTries,
         Role::Leader => Key::FigureEpochsCalls,
         Role::Looking(_) => Key::FigureEpochsGivesUp,
         Role::Follower(_) | Role::Stopped => return None,
     };
-    Some(Sentence::new(key).with("v", &write.map_or("", |write| &write.value)))
+    Some(Sentence::new(key).with("old", &old.id).with("v", &write.map_or("", |write| &write.value)))
 }

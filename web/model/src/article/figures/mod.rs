@@ -3,10 +3,11 @@
 mod clients;
 mod elections;
 mod epochs;
+mod leaders;
 mod seat;
 mod writes;
 
-pub(super) use epochs::remark;
+pub(super) use epochs::{remark, woken_leader};
 
 use super::figure::Figure;
 use zebu_core::id::ServerId;

@@ -1,11 +1,12 @@
 //! The figures in which servers sell a seat. They use no term.
 
-use super::{ONE, THREE, TWO};
+use super::{ONE, THREE, TWO, leaders};
 use crate::article::facts::{Answer, Facts, Request};
 use crate::article::figure::Cue::Do;
-use crate::article::figure::{Figure, Offer, Topic, Turn};
+use crate::article::figure::{Figure, Offer, Topic};
 use crate::article::moves::{A, B, Move};
-use crate::article::verdict::{Sentence, Verdict};
+use crate::article::turn::Turn;
+use crate::article::verdict::{Progress, Sentence};
 use crate::texts::Key;
 
 pub(super) const ONE_SERVER: Figure = Figure {
@@ -18,27 +19,43 @@ pub(super) const ONE_SERVER: Figure = Figure {
     clients: &[(A, ONE), (B, ONE)],
     preparation: &[],
     offers: &[Offer::Requests, Offer::Stops],
-    judge: one_server,
+    progress: |turn| Progress::reached_if(gets_no_answer(turn).is_some()),
+    statements: &[&[gets_no_answer, has_broken_down, came_too_late, has_ticket, is_free]],
+    hint: one_server_hint,
     show: &[Do(Move::Buy(A)), Do(Move::Buy(B)), Do(Move::Stop(ONE)), Do(Move::Buy(B))],
 };
 
-fn one_server(turn: &Turn<'_>) -> Verdict {
+fn gets_no_answer(turn: &Turn<'_>) -> Option<Sentence> {
+    let request = last_with(turn.now, Answer::Pending).filter(|_| turn.now.running().is_empty())?;
+    Some(Sentence::new(Key::FigureOneNoAnswer).with("c", &request.client))
+}
+
+fn has_broken_down(turn: &Turn<'_>) -> Option<Sentence> {
+    turn.now.running().is_empty().then(|| Sentence::new(Key::FigureOneStopped))
+}
+
+fn came_too_late(turn: &Turn<'_>) -> Option<Sentence> {
+    let request = last_with(turn.now, Answer::Refused)?;
+    Some(about_sale(turn.now, Key::FigureOneRefused)?.with("c", &request.client))
+}
+
+fn has_ticket(turn: &Turn<'_>) -> Option<Sentence> {
+    about_sale(turn.now, Key::FigureOneSold)
+}
+
+fn is_free(turn: &Turn<'_>) -> Option<Sentence> {
+    is_unsold(turn.now).then(|| Sentence::new(Key::FigureSeatFree))
+}
+
+fn one_server_hint(turn: &Turn<'_>) -> Option<Sentence> {
     let facts = turn.now;
     if facts.running().is_empty() {
-        return match last_with(facts, Answer::Pending) {
-            Some(request) => Verdict::reached(Sentence::new(Key::FigureOneNoAnswer).with("c", &request.client)),
-            None => Verdict::open(Sentence::new(Key::FigureOneStopped), Key::FigureOneHintAsk),
-        };
+        return turn.suggest_any(Key::FigureOneHintAsk, is_purchase);
     }
-
-    let Some(sale) = facts.confirmed().next() else {
-        return Verdict::open(Sentence::new(Key::FigureSeatFree), Key::FigureOneHintBuy);
-    };
-    let sold = |key| Sentence::new(key).with("owner", &sale.client);
-    match last_with(facts, Answer::Refused) {
-        Some(request) => Verdict::open(sold(Key::FigureOneRefused).with("c", &request.client), Key::FigureOneHintStop),
-        None => Verdict::open(sold(Key::FigureOneSold), Key::FigureHintOtherCustomer),
+    if last_with(facts, Answer::Refused).is_some() {
+        return turn.suggest(Key::FigureOneHintStop, &[Move::Stop(ONE)]);
     }
+    next_customer(turn)
 }
 
 pub(super) const TWO_COPIES: Figure = Figure {
@@ -51,30 +68,37 @@ pub(super) const TWO_COPIES: Figure = Figure {
     clients: &[(A, ONE), (B, TWO)],
     preparation: &[],
     offers: &[Offer::Requests, Offer::Cables],
-    judge: two_copies,
+    progress: |turn| progress_of_sale(turn, is_copied(turn)),
+    statements: &[&[is_sold_twice, is_copied, is_unknown_to_other, carry_on_alone, is_free], &[is_refused]],
+    hint: two_copies_hint,
     show: &[Do(Move::Cut(ONE, TWO)), Do(Move::Buy(A)), Do(Move::Buy(B))],
 };
 
-fn two_copies(turn: &Turn<'_>) -> Verdict {
-    let facts = turn.now;
-    if facts.confirmed().count() > 1 {
-        return Verdict::reached(Sentence::new(Key::FigureSeatTwice));
-    }
+fn is_sold_twice(turn: &Turn<'_>) -> Option<Sentence> {
+    (turn.now.confirmed().count() > 1).then(|| Sentence::new(Key::FigureSeatTwice))
+}
 
-    let Some(sale) = facts.confirmed().next() else {
-        if facts.cuts.is_empty() {
-            return Verdict::open(Sentence::new(Key::FigureSeatFree), Key::FigureTwoHintStart);
-        }
-        return Verdict::open(Sentence::new(Key::FigureTwoAlone), Key::FigureOneHintBuy);
-    };
+fn is_copied(turn: &Turn<'_>) -> Option<Sentence> {
+    about_sale(turn.now, Key::FigureTwoCopied).filter(|sale| sale.servers.len() == 2)
+}
 
-    let sellers = facts.holders(&sale.value);
-    let sold = |key| Sentence::new(key).with("owner", &sale.client).about(sellers.clone());
-    if sellers.len() == 1 {
-        Verdict::open(sold(Key::FigureTwoUnknown), Key::FigureHintOtherCustomer)
-    } else {
-        Verdict::prevented(sold(Key::FigureTwoCopied), Key::FigureTwoHintCutFirst)
+fn is_unknown_to_other(turn: &Turn<'_>) -> Option<Sentence> {
+    about_sale(turn.now, Key::FigureTwoUnknown).filter(|sale| sale.servers.len() == 1)
+}
+
+fn carry_on_alone(turn: &Turn<'_>) -> Option<Sentence> {
+    turn.now.is_cut(ONE, TWO).then(|| Sentence::new(Key::FigureTwoAlone))
+}
+
+fn is_refused(turn: &Turn<'_>) -> Option<Sentence> {
+    Some(Sentence::new(Key::FigureTwoRefused).with("c", &last_with(turn.now, Answer::Refused)?.client))
+}
+
+fn two_copies_hint(turn: &Turn<'_>) -> Option<Sentence> {
+    if is_copied(turn).is_some() {
+        return Some(Sentence::new(Key::FigureTwoHintCutFirst));
     }
+    turn.suggest(Key::FigureTwoHintStart, &[Move::Cut(ONE, TWO)]).or_else(|| next_customer(turn))
 }
 
 pub(super) const MAJORITY: Figure = Figure {
@@ -87,7 +111,9 @@ pub(super) const MAJORITY: Figure = Figure {
     clients: &[(A, ONE), (B, TWO)],
     preparation: &[],
     offers: &[Offer::Requests, Offer::Cables, Offer::Stops],
-    judge: majority,
+    progress: |turn| progress_of_sale(turn, is_written_down(turn).and(obstacle(turn))),
+    statements: &[&[is_sold_twice, is_written_down], &[obstacle, who_may_sell], &[lacks_cable]],
+    hint: majority_hint,
     show: &[
         Do(Move::Cut(ONE, TWO)),
         Do(Move::Cut(TWO, THREE)),
@@ -97,47 +123,81 @@ pub(super) const MAJORITY: Figure = Figure {
     ],
 };
 
-fn majority(turn: &Turn<'_>) -> Verdict {
-    let facts = turn.now;
-    if facts.confirmed().count() > 1 {
-        return Verdict::reached(Sentence::new(Key::FigureSeatTwice));
-    }
-
-    let sale = facts.confirmed().next();
-    let sold = sale.map(|sale| {
-        Sentence::new(Key::FigureMajoritySold).with("owner", &sale.client).about(facts.holders(&sale.value))
-    });
-    if let Some(obstacle) = obstacle(facts) {
-        let mut verdict = Verdict::prevented(obstacle, Key::FigureHintImpossible);
-        verdict.sentences.splice(..0, sold);
-        return verdict;
-    }
-
-    match sold {
-        Some(sold) => Verdict::open(sold, Key::FigureHintOtherCustomer),
-        None => Verdict::open(who_may_sell(facts), Key::FigureMajorityHint),
-    }
+fn is_written_down(turn: &Turn<'_>) -> Option<Sentence> {
+    about_sale(turn.now, Key::FigureMajoritySold)
 }
 
 /// Why a customer who has tried has no ticket.
-fn obstacle(facts: &Facts) -> Option<Sentence> {
-    if let Some(request) = last_with(facts, Answer::Pending) {
-        return Some(Sentence::new(Key::FigureMajorityWaits).with("c", &request.client));
-    }
-    let request = last_with(facts, Answer::Refused)?;
+fn obstacle(turn: &Turn<'_>) -> Option<Sentence> {
+    has_to_wait(turn).or_else(|| is_refused_by_any_two(turn))
+}
+
+fn has_to_wait(turn: &Turn<'_>) -> Option<Sentence> {
+    let request = last_with(turn.now, Answer::Pending).filter(|last| turn.now.server_of(last.client).is_none())?;
+    Some(Sentence::new(Key::FigureMajorityWaits).with("c", &request.client))
+}
+
+fn is_refused_by_any_two(turn: &Turn<'_>) -> Option<Sentence> {
+    let sale = turn.now.confirmed().next()?;
+    let request = last_with(turn.now, Answer::Refused).filter(|_| turn.now.holders(&sale.value).len() >= 2)?;
     Some(Sentence::new(Key::FigureMajorityRefused).with("c", &request.client))
 }
 
-fn who_may_sell(facts: &Facts) -> Sentence {
-    let working = facts.working();
-    match working.len() {
-        0 => Sentence::new(Key::FigureMajorityNone),
-        3 if facts.cuts.is_empty() => Sentence::new(Key::FigureMajorityAll),
-        3 => Sentence::new(Key::FigureMajorityDetour),
-        _ => Sentence::new(Key::FigureMajoritySome).about(working),
+fn who_may_sell(turn: &Turn<'_>) -> Option<Sentence> {
+    let (facts, working) = (turn.now, turn.now.working());
+    let key = match (working.len(), facts.cuts.len()) {
+        _ if !is_unsold(facts) => return None,
+        (0, _) => Key::FigureMajorityNone,
+        (2, _) => Key::FigureMajoritySome,
+        (3, 0) => Key::FigureMajorityAll,
+        (3, 1) => Key::FigureMajorityDetour,
+        _ => Key::FigureSeatFree,
+    };
+    Some(Sentence::new(key).about(working))
+}
+
+/// The figure has no crown yet, so its cables look alike.
+fn lacks_cable(turn: &Turn<'_>) -> Option<Sentence> {
+    let (server, leader) = leaders::cut_off(turn.now).filter(|_| turn.now.cuts.len() == 1)?;
+    Some(Sentence::new(Key::FigureMajorityCable).with("other", &server).with("s", &leader))
+}
+
+fn majority_hint(turn: &Turn<'_>) -> Option<Sentence> {
+    if obstacle(turn).is_some() {
+        return Some(Sentence::new(Key::FigureHintImpossible));
+    }
+    turn.suggest(Key::FigureMajorityHint, &[Move::Buy(A), Move::Buy(B)]).or_else(|| next_customer(turn))
+}
+
+fn progress_of_sale(turn: &Turn<'_>, obstacle: Option<Sentence>) -> Progress {
+    match (is_sold_twice(turn), obstacle) {
+        (Some(_), _) => Progress::Reached,
+        (None, Some(_)) => Progress::Prevented,
+        (None, None) => Progress::Open,
     }
 }
 
+fn next_customer(turn: &Turn<'_>) -> Option<Sentence> {
+    let key = if is_unsold(turn.now) { Key::FigureOneHintBuy } else { Key::FigureHintOtherCustomer };
+    turn.suggest_any(key, is_purchase)
+}
+
+fn is_purchase(step: Move) -> bool {
+    matches!(step, Move::Buy(_))
+}
+
+fn is_unsold(facts: &Facts) -> bool {
+    facts.requests.iter().all(|request| facts.holders(&request.value).is_empty())
+}
+
+/// Names the customer with a ticket, and the servers that know of it.
+fn about_sale(facts: &Facts, key: Key) -> Option<Sentence> {
+    let sale = facts.confirmed().next()?;
+    Some(Sentence::new(key).with("owner", &sale.client).about(facts.holders(&sale.value)))
+}
+
+/// The last request of a customer, if it has this answer.
 fn last_with(facts: &Facts, answer: Answer) -> Option<&Request> {
-    facts.requests.iter().rfind(|request| request.answer == answer)
+    let mut last = facts.clients.iter().filter_map(|client| facts.last_request(client.id));
+    last.find(|request| request.answer == answer)
 }

@@ -1,11 +1,12 @@
 //! The figures on when a write counts.
 
-use super::{FIVE, FOUR, ONE, THREE, TWO};
+use super::{FIVE, FOUR, ONE, THREE, TWO, leaders};
 use crate::article::facts::{Answer, Facts, Request};
 use crate::article::figure::Cue::{self, Do};
-use crate::article::figure::{Figure, Offer, Rule, Topic, Turn};
+use crate::article::figure::{Figure, Offer, Rule, Topic};
 use crate::article::moves::{A, B, Move};
-use crate::article::verdict::{Sentence, Verdict};
+use crate::article::turn::Turn;
+use crate::article::verdict::{Progress, Sentence};
 use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::ClientId;
@@ -20,7 +21,21 @@ pub(super) const COMMIT: Figure = Figure {
     clients: &[(A, THREE)],
     preparation: &[],
     offers: &[Offer::Requests, Offer::Cables, Offer::Stops, Offer::Wait],
-    judge: commit,
+    progress: |turn| Progress::reached_if(lost_write(turn.now).is_some()),
+    statements: &[
+        &[
+            new_leader_lacks_it,
+            is_only_copy,
+            lacks_majority,
+            is_unanswered,
+            has_not_noticed,
+            fate_without_answer,
+            is_in_every_majority,
+            leaders::leads,
+        ],
+        &[leaders::no_leader, cannot_reach_leader],
+    ],
+    hint: |turn| Some(commit_hint(turn).unwrap_or(Sentence::new(Key::FigureCommitHintAgain))),
     show: &[
         Do(Move::Cut(TWO, THREE)),
         Do(Move::Write(A)),
@@ -35,51 +50,82 @@ pub(super) const COMMIT: Figure = Figure {
     ],
 };
 
-fn commit(turn: &Turn<'_>) -> Verdict {
+fn new_leader_lacks_it(turn: &Turn<'_>) -> Option<Sentence> {
+    Some(about(lost_write(turn.now)?, Key::FigureCommitLost))
+}
+
+fn is_only_copy(turn: &Turn<'_>) -> Option<Sentence> {
     let facts = turn.now;
-    if let Some(lost) = lost_write(facts) {
-        return Verdict::reached(about(lost, Key::FigureCommitLost));
-    }
-    if let Some(lonely) = facts.confirmed().find(|write| facts.holders(&write.value).len() == 1) {
-        let sentence = about(lonely, Key::FigureCommitOnlyCopy).about(facts.holders(&lonely.value));
-        return Verdict::open(sentence, Key::FigureCommitHintReplace);
-    }
-
-    let last = facts.last_request(A);
-    if let Some(write) = last.filter(|write| write.answer == Answer::Pending) {
-        return waiting_write(turn, write);
-    }
-    if facts.leader().is_some_and(|leader| facts.running_beside(leader.id).len() == 1) {
-        return Verdict::open(Sentence::new(Key::FigureCommitUnnoticed), Key::FigureCommitHintWrite);
-    }
-
-    match last {
-        Some(write) if write.answer == Answer::Lost => {
-            Verdict::prevented(about(write, Key::FigureCommitNoPromise), after_prevention(turn))
-        }
-        Some(write) => {
-            let sentence = about(write, Key::FigureCommitSafe).about(facts.holders(&write.value));
-            if turn.has_new_leader() {
-                Verdict::prevented(sentence, Key::FigureCommitHintAgain)
-            } else {
-                Verdict::open(sentence, next_for_commit(facts))
-            }
-        }
-        None => Verdict::open(who_leads(facts), next_for_commit(facts)),
-    }
+    let write = facts.confirmed().find(|write| facts.holders(&write.value).len() == 1)?;
+    Some(about(write, Key::FigureCommitOnlyCopy).about(facts.holders(&write.value)))
 }
 
-fn waiting_write(turn: &Turn<'_>, write: &Request) -> Verdict {
+fn lacks_majority(turn: &Turn<'_>) -> Option<Sentence> {
+    let write = last_write(turn.now, Answer::Pending).filter(|_| turn.rule_holds)?;
     let holders = turn.now.holders(&write.value);
-    if holders.len() == 1 && turn.rule_holds {
-        return Verdict::prevented(about(write, Key::FigureCommitWaits).about(holders), Key::FigureHintRuleOff);
-    }
-    Verdict::open(about(write, Key::FigureWriteUnanswered), Key::FigureCommitHintAgain)
+    (holders.len() == 1).then(|| about(write, Key::FigureCommitWaits).about(holders))
 }
 
-fn next_for_commit(facts: &Facts) -> Key {
-    let is_at_leader = facts.leader().is_some_and(|leader| facts.server_of(A) == Some(leader.id));
-    if is_at_leader { Key::FigureCommitHintCut } else { Key::FigureCommitHintAgain }
+fn is_unanswered(turn: &Turn<'_>) -> Option<Sentence> {
+    Some(about(last_write(turn.now, Answer::Pending)?, Key::FigureWriteUnanswered))
+}
+
+fn has_not_noticed(turn: &Turn<'_>) -> Option<Sentence> {
+    let leader = turn.now.leader()?;
+    (turn.now.running_beside(leader.id) == [leader.id]).then(|| Sentence::new(Key::FigureCommitUnnoticed))
+}
+
+fn fate_without_answer(turn: &Turn<'_>) -> Option<Sentence> {
+    let write = last_write(turn.now, Answer::Missing)?;
+    let key = if turn.now.is_left_out(write) {
+        Key::FigureWriteNotCarriedOut
+    } else if turn.now.is_committed(&write.value) {
+        Key::FigureWriteCommitted
+    } else {
+        Key::FigureWriteUnknown
+    };
+    Some(about(write, key))
+}
+
+fn is_in_every_majority(turn: &Turn<'_>) -> Option<Sentence> {
+    let write = last_write(turn.now, Answer::Done)?;
+    let holders = turn.now.holders(&write.value);
+    (holders.len() >= turn.now.majority()).then(|| about(write, Key::FigureCommitSafe).about(holders))
+}
+
+fn cannot_reach_leader(turn: &Turn<'_>) -> Option<Sentence> {
+    let (server, _) = leaders::cut_off(turn.now)?;
+    Some(Sentence::new(Key::FigureCommitCutOff).with("s", &server))
+}
+
+fn commit_hint(turn: &Turn<'_>) -> Option<Sentence> {
+    let facts = turn.now;
+    for write in facts.requests.iter().filter(|write| !facts.is_left_out(write)) {
+        if let [holder] = facts.holders(&write.value)[..] {
+            return go_on_without(turn, holder);
+        }
+    }
+
+    let leader = facts.leader().map(|leader| leader.id).filter(|id| facts.server_of(A) == Some(*id))?;
+    let write = turn.suggest(Key::FigureCommitHintWrite, &[Move::Write(A)])?;
+    if facts.running_beside(leader) == [leader] {
+        return Some(write);
+    }
+    turn.suggest_any(Key::FigureCommitHintCut, |step| matches!(step, Move::Cut(a, b) if a == leader || b == leader))
+}
+
+/// The holder has to stop first. Otherwise it would pass its write on to a server that returns.
+fn go_on_without(turn: &Turn<'_>, holder: ServerId) -> Option<Sentence> {
+    if let Some(hint) = turn.suggest(Key::FigureCommitHintStop, &[Move::Stop(holder)]) {
+        return Some(hint.with("s", &holder));
+    }
+
+    let hint = turn.suggest_any(Key::FigureCommitHintOthers, |step| match step {
+        Move::Start(server) => server != holder,
+        Move::Repair(a, b) => a != holder && b != holder,
+        _ => false,
+    });
+    Some(hint?.with("s", &holder))
 }
 
 pub(super) const DISKS: Figure = Figure {
@@ -92,7 +138,9 @@ pub(super) const DISKS: Figure = Figure {
     clients: &[(A, THREE)],
     preparation: &[],
     offers: &[Offer::Requests, Offer::PowerFailure, Offer::Wait],
-    judge: disks,
+    progress: |turn| Progress::reached_if(lost_write(turn.now).is_some()),
+    statements: &[&[no_disk_had_it, is_only_in_memory, is_unanswered, fate_without_answer, is_stored, are_slow]],
+    hint: disks_hint,
     show: &[
         Do(Move::Write(A)),
         Do(Move::Wait),
@@ -104,29 +152,48 @@ pub(super) const DISKS: Figure = Figure {
     ],
 };
 
-fn disks(turn: &Turn<'_>) -> Verdict {
-    let facts = turn.now;
-    if let Some(lost) = lost_write(facts) {
-        return Verdict::reached(about(lost, Key::FigureDisksLost));
-    }
-    let Some(write) = facts.last_request(A) else {
-        return Verdict::open(Sentence::new(Key::FigureDisksStart), Key::FigureHintWrite);
-    };
+fn no_disk_had_it(turn: &Turn<'_>) -> Option<Sentence> {
+    let write = lost_write(turn.now)?;
+    let was_stored = !disks_with(turn.before, write).is_empty();
+    Some(about(write, if was_stored { Key::FigureCommitLost } else { Key::FigureDisksLost }))
+}
 
-    let disks = facts.ids(&|server| server.log.iter().any(|entry| entry.value == write.value && entry.is_on_disk));
-    match write.answer {
-        Answer::Pending => Verdict::open(about(write, Key::FigureDisksWaits), Key::FigureDisksHintPower),
-        Answer::Done if disks.len() < facts.majority() => {
-            Verdict::open(about(write, Key::FigureDisksEarly), Key::FigureDisksHintPower)
-        }
-        Answer::Done if turn.last == Some(Move::PowerFailure) => {
-            Verdict::prevented(about(write, Key::FigureDisksSurvived).about(disks), Key::FigureDisksHintSooner)
-        }
-        Answer::Done => Verdict::open(about(write, Key::FigureDisksStored).about(disks), Key::FigureDisksHintSooner),
-        Answer::Lost | Answer::Refused => {
-            Verdict::prevented(about(write, Key::FigureCommitNoPromise), after_prevention(turn))
-        }
+fn is_only_in_memory(turn: &Turn<'_>) -> Option<Sentence> {
+    let facts = turn.now;
+    let write = facts.last_request(A)?;
+    if facts.holders(&write.value).is_empty() || !disks_with(facts, write).is_empty() {
+        return None;
     }
+
+    match write.answer {
+        Answer::Pending if turn.rule_holds => Some(about(write, Key::FigureDisksWaits)),
+        Answer::Done => Some(about(write, Key::FigureDisksEarly)),
+        Answer::Pending | Answer::Refused | Answer::Missing => None,
+    }
+}
+
+fn is_stored(turn: &Turn<'_>) -> Option<Sentence> {
+    let write = last_write(turn.now, Answer::Done)?;
+    let has_survived = turn.last == Some(Move::PowerFailure) && !disks_with(turn.before, write).is_empty();
+    let key = if has_survived { Key::FigureDisksSurvived } else { Key::FigureDisksStored };
+    Some(about(write, key).about(disks_with(turn.now, write)))
+}
+
+fn are_slow(turn: &Turn<'_>) -> Option<Sentence> {
+    turn.now.requests.is_empty().then(|| Sentence::new(Key::FigureDisksStart))
+}
+
+fn disks_with(facts: &Facts, write: &Request) -> Vec<ServerId> {
+    facts.ids(&|server| server.log.iter().any(|entry| entry.value == write.value && entry.is_on_disk))
+}
+
+fn disks_hint(turn: &Turn<'_>) -> Option<Sentence> {
+    if is_only_in_memory(turn).is_some() {
+        return turn.suggest(Key::FigureDisksHintPower, &[Move::PowerFailure, Move::Wait]);
+    }
+
+    let key = if turn.now.requests.is_empty() { Key::FigureHintWrite } else { Key::FigureDisksHintSooner };
+    turn.suggest(key, &[Move::Write(A)])
 }
 
 pub(super) const FAILURES: Figure = Figure {
@@ -139,7 +206,12 @@ pub(super) const FAILURES: Figure = Figure {
     clients: &[(A, FIVE)],
     preparation: &[],
     offers: &[Offer::Requests, Offer::Stops],
-    judge: failures,
+    progress: |turn| {
+        let is_just_too_few = turn.now.running().len() + 1 == turn.now.majority();
+        Progress::reached_if(is_just_too_few && are_too_few(turn).is_some())
+    },
+    statements: &[&[are_too_few, are_enough, still_run]],
+    hint: failures_hint,
     show: &[
         Do(Move::Stop(ONE)),
         Do(Move::Write(A)),
@@ -150,29 +222,32 @@ pub(super) const FAILURES: Figure = Figure {
     ],
 };
 
-fn failures(turn: &Turn<'_>) -> Verdict {
-    let facts = turn.now;
-    let running = facts.running();
-    let is_enough = running.len() >= facts.majority();
-    let is_just_too_few = running.len() + 1 == facts.majority();
+fn are_too_few(turn: &Turn<'_>) -> Option<Sentence> {
+    let (write, running) = (last_write(turn.now, Answer::Pending)?, turn.now.running());
+    (running.len() < turn.now.majority()).then(|| about(write, Key::FigureFailuresWaits).about(running))
+}
 
-    match facts.last_request(A) {
-        Some(write) if write.answer == Answer::Pending && !is_enough => {
-            let sentence = about(write, Key::FigureFailuresWaits).about(running);
-            if is_just_too_few {
-                Verdict::reached(sentence)
-            } else {
-                Verdict::open(sentence, Key::FigureFailuresHintFewer)
-            }
-        }
-        Some(write) if write.answer == Answer::Done && turn.before.last_request(A) != Some(write) => {
-            Verdict::open(about(write, Key::FigureFailuresCommitted).about(running), Key::FigureFailuresHintStop)
-        }
-        _ if turn.last.is_none() => {
-            Verdict::open(Sentence::new(Key::FigureFailuresRunning).about(running), Key::FigureFailuresHintStop)
-        }
-        _ => Verdict::open(Sentence::new(Key::FigureFailuresRunning).about(running), Key::FigureFailuresHintTry),
+fn are_enough(turn: &Turn<'_>) -> Option<Sentence> {
+    let (write, running) = (last_write(turn.now, Answer::Done)?, turn.now.running());
+    let is_new = !turn.before.is_committed(&write.value) && running.len() >= turn.now.majority();
+    is_new.then(|| about(write, Key::FigureFailuresCommitted).about(running))
+}
+
+fn still_run(turn: &Turn<'_>) -> Option<Sentence> {
+    Some(Sentence::new(Key::FigureFailuresRunning).about(turn.now.running()))
+}
+
+fn failures_hint(turn: &Turn<'_>) -> Option<Sentence> {
+    if are_too_few(turn).is_some() {
+        return turn.suggest_any(Key::FigureFailuresHintFewer, |step| matches!(step, Move::Start(_)));
     }
+
+    let key = if matches!(turn.last, Some(Move::Stop(_))) || turn.now.running().len() < turn.now.majority() {
+        Key::FigureFailuresHintTry
+    } else {
+        Key::FigureFailuresHintStop
+    };
+    turn.suggest(key, &[Move::Write(A)])
 }
 
 pub(super) const PARTITION: Figure = Figure {
@@ -186,25 +261,14 @@ pub(super) const PARTITION: Figure = Figure {
     clients: &[(A, FIVE), (B, ONE)],
     preparation: &[Move::Cross(ONE), Move::Wait],
     offers: &[Offer::Requests, Offer::Sides],
-    judge: partition,
+    progress: |turn| {
+        let is_committed = turn.now.confirmed().any(|write| write.client == B);
+        Progress::reached_if(is_committed && turn.now.is_waiting(A))
+    },
+    statements: &[&[|turn| Some(side(turn.now, A, FIVE))], &[|turn| Some(side(turn.now, B, ONE))]],
+    hint: partition_hint,
     show: &[Do(Move::Write(A)), Do(Move::Write(B)), Do(Move::Cross(TWO)), Do(Move::Cross(FOUR)), Do(Move::Write(A))],
 };
-
-fn partition(turn: &Turn<'_>) -> Verdict {
-    let facts = turn.now;
-    let answer = |client| facts.last_request(client).map(|write| write.answer);
-    let has_majority = facts.side_of(ONE).len() >= facts.majority();
-
-    let (of_a, of_b) = (side(facts, A, FIVE), side(facts, B, ONE));
-    let mut verdict = match (answer(A), answer(B)) {
-        _ if !has_majority => Verdict::open(of_a, Key::FigurePartitionHintMove),
-        (Some(Answer::Pending), Some(Answer::Done)) => Verdict::reached(of_a),
-        (Some(Answer::Pending), _) => Verdict::open(of_a, Key::FigurePartitionHintWrite),
-        _ => Verdict::open(of_a, Key::FigureHintWrite),
-    };
-    verdict.sentences.push(of_b);
-    verdict
-}
 
 fn side(facts: &Facts, client: ClientId, home: ServerId) -> Sentence {
     let servers = facts.side_of(home);
@@ -218,21 +282,29 @@ fn side(facts: &Facts, client: ClientId, home: ServerId) -> Sentence {
     sentence.about(servers)
 }
 
-/// A write that its client believes to be done, and that the leader doesn't have.
-fn lost_write(facts: &Facts) -> Option<&Request> {
-    let leader = facts.leader()?;
-    facts.confirmed().find(|write| !leader.has(&write.value))
-}
-
-fn who_leads(facts: &Facts) -> Sentence {
-    match facts.leader() {
-        Some(leader) => Sentence::new(Key::FigureLeads).with("s", &leader.id),
-        None => Sentence::new(Key::FigureNoLeader),
+fn partition_hint(turn: &Turn<'_>) -> Option<Sentence> {
+    let facts = turn.now;
+    let far_side = facts.side_of(ONE);
+    if far_side.len() < facts.majority() {
+        return turn.suggest_any(
+            Key::FigurePartitionHintMove,
+            |step| matches!(step, Move::Cross(id) if !far_side.contains(&id)),
+        );
     }
+    if facts.is_waiting(A) {
+        return turn.suggest(Key::FigurePartitionHintWrite, &[Move::Write(B)]);
+    }
+    turn.suggest(Key::FigureHintWrite, &[Move::Write(A)])
 }
 
-fn after_prevention(turn: &Turn<'_>) -> Key {
-    if turn.rule_holds { Key::FigureHintRuleOff } else { Key::FigureHintAgain }
+/// A write whose client was told that it is done, and that a later leader has begun without.
+fn lost_write(facts: &Facts) -> Option<&Request> {
+    facts.confirmed().find(|write| facts.is_left_out(write))
+}
+
+/// A's last write, if it has this answer.
+fn last_write(facts: &Facts, answer: Answer) -> Option<&Request> {
+    facts.last_request(A).filter(|write| write.answer == answer)
 }
 
 fn about(write: &Request, key: Key) -> Sentence {

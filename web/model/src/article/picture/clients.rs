@@ -79,7 +79,7 @@ impl Canvas<'_> {
                 None | Some(Answer::Done) => ("soft-text", Key::SeatCustomer),
                 Some(Answer::Pending) => ("bold-text", Key::SeatWaits),
                 Some(Answer::Refused) => ("bold-text", Key::SeatAlreadySold),
-                Some(Answer::Lost) => ("bold-text", Key::SeatNoAnswer),
+                Some(Answer::Missing) => ("bold-text", Key::SeatNoAnswer),
             },
             Topic::Watch if client.id == A => {
                 let shown =
@@ -92,7 +92,7 @@ impl Canvas<'_> {
                 None => ("soft-text", Key::FigureClient),
                 Some(Answer::Pending) => ("bold-text", Key::FigureWaits),
                 Some(Answer::Done) => ("good-text", Key::FigureDone),
-                Some(Answer::Refused | Answer::Lost) => ("bold-text", Key::FigureNoAnswer),
+                Some(Answer::Refused | Answer::Missing) => ("bold-text", Key::FigureNoAnswer),
             },
         };
         Some((class, texts.fill(key, &[("v", &last.map_or("", |request| &request.value))])))

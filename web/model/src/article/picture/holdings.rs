@@ -123,7 +123,11 @@ impl Canvas<'_> {
         let is_newer = || votes(server) && facts.servers.iter().any(|other| votes(other) && !other.has(&entry.value));
 
         if is_removed {
-            Some(if topic == Topic::Disks { Key::FigureGone } else { Key::FigureRemoved })
+            Some(match topic {
+                _ if is_confirmed => Key::FigureLost,
+                Topic::Disks => Key::FigureGone,
+                _ => Key::FigureRemoved,
+            })
         } else if self.is_only_in_memory(entry) {
             Some(Key::FigureInMemory)
         } else if topic == Topic::Commit && is_confirmed && facts.holders(&entry.value).len() == 1 {

@@ -1,9 +1,11 @@
 //! The figures as a reader meets them: in the article, with "Show me", and in free mode.
 
+mod hints;
 mod pictures;
 mod sequences;
 mod show;
 mod truth;
+mod witness;
 
 use super::attempt::Attempt;
 use super::figure::{Cue, Figure};

@@ -32,9 +32,9 @@ const CLAIMS: [(&str, &[&[&str]]); 13] = [
             &["|commit"],
             &["20: done", "2|10|3|10|20"],
             &["30: waits…", "no majority"],
-            &["30: no answer"],
+            &["30: no answer", "not carried out"],
             &["20: done", "the only copy"],
-            &["3|stopped", "never heard of 20"],
+            &["3|stopped", "without the 20. It is lost"],
         ],
     ),
     (
@@ -44,7 +44,7 @@ const CLAIMS: [(&str, &[&[&str]]); 13] = [
             &["|ACK", "!3|10|20|only"],
             &["30|gone", "30: no answer"],
             &["|ACK", "only in memory"],
-            &["20: done", "20|gone"],
+            &["20: done", "20|lost"],
         ],
     ),
     (
