@@ -69,3 +69,42 @@ test('the classroom mode never makes the servers smaller', async () => {
     assert.ok(before > 0 && after >= before, `${viewport.width}: from ${before} to ${after} px`);
   }
 });
+
+test('the remote works in the window of the notes, and a reload keeps both and the classroom mode', async () => {
+  const lab = await fresh(on, { hash: '#/s/leader-in-minority?paused&path=90-minutes' });
+  await lab.page.keyboard.press('s');
+  const [notes] = await Promise.all([lab.context.waitForEvent('page'), lab.press("Presenter's notes")]);
+  const titled = (hasText) => notes.locator('#title', { hasText }).waitFor();
+  await titled('minority');
+  await notes.keyboard.press('PageUp');
+  await titled('The leader crashes');
+  await lab.arrived();
+  await lab.page.waitForURL(/leader-crash/);
+
+  await lab.page.reload();
+  await lab.page.locator('[data-mode="stage"] .next-lesson').waitFor();
+  await notes.keyboard.press('PageDown');
+  await titled('minority');
+});
+
+test('the remote returns from the course at the end of the plan', async () => {
+  const lab = await fresh(on, { hash: '#/s/exercise-unknown-result?run=end&path=90-minutes' });
+  await lab.key('s');
+  await lab.key('PageDown');
+  await lab.page.locator('.course').waitFor();
+  await lab.key('PageUp');
+  await lab.page.locator('.course').waitFor({ state: 'detached' });
+  assert.match(lab.page.url(), /exercise-unknown-result/);
+});
+
+test('the course leaves the top bar in sight, which leads on from there', async () => {
+  for (const viewport of [SIZES[3], { width: 320, height: 480 }]) {
+    const lab = await fresh(on, { viewport, hash: '' });
+    await lab.button('Course').click();
+    const [head, course] = [await box(lab, '.head'), await box(lab, '.course')];
+    assert.ok(Math.abs(head.y + head.height - course.y) < 1, JSON.stringify({ head, course }));
+
+    await lab.button('Free mode').click();
+    await lab.page.locator('[data-mode="all"]:not(:has(.course))').waitFor();
+  }
+});

@@ -89,7 +89,7 @@ for (const [press, options] of [[mouse, LAPTOP], [finger, PHONE]]) {
     const lab = await firstScreen();
     await press(lab, [await middle(lab, '.client-face')]);
     await press(lab, [await middle(lab, '.write-form .primary')]);
-    await written(lab, '/orders', 'apple').waitFor();
+    await written(lab, '/price', 'apple').waitFor();
 
     await lab.pause();
     await press(lab, [await middle(lab, '[aria-label="Stop server 5"] .power-face')]);
@@ -117,11 +117,11 @@ for (const [press, options] of [[mouse, LAPTOP], [finger, PHONE]]) {
 
   test(`with a ${press.name}, a znode of the stage is written`, async () => {
     const lab = await firstScreen();
-    await lab.page.locator(znode('/orders')).scrollIntoViewIfNeeded();
-    await press(lab, [await middle(lab, znode('/orders'))]);
+    await lab.page.locator(znode('/price')).scrollIntoViewIfNeeded();
+    await press(lab, [await middle(lab, znode('/price'))]);
     await lab.page.getByLabel('New value').fill('mine');
     await press(lab, [await middle(lab, '.znode-popover button:text-is("Set")')]);
-    await written(lab, '/orders', 'mine').waitFor();
+    await written(lab, '/price', 'mine').waitFor();
   });
 
   test(`with a ${press.name}, a stroke that begins over the logs cuts nothing`, async () => {
@@ -149,7 +149,7 @@ test('with a mouse, a client that waits behind a wall is dragged over, and write
   const lab = await paused('', LAPTOP);
   await choose(lab, '.server[data-key="1"]', 'Cut it off from the others');
   await lab.page.locator(client('B')).waitFor();
-  await written(lab, '/orders', /2[4-9]|[3-9][0-9]/).waitFor();
+  await written(lab, '/price', /60|95|40|75/).waitFor();
   await lab.pause();
   await assertOnOneIsland(lab, 'A', 1);
 

@@ -30,7 +30,7 @@ const PARTS = [
 ];
 
 // The small phone has no room for these.
-const FURTHER_PARTS = ['[aria-label="Stop server 3"] .power-face', '.stage-logs', '.tree-znode[data-key="/orders"]'];
+const FURTHER_PARTS = ['[aria-label="Stop server 3"] .power-face', '.stage-logs', '.tree-znode[data-key="/price"]'];
 
 const upwards = (at) => line(at, { x: at.x + 20, y: at.y - DISTANCE }, 4);
 
@@ -174,7 +174,7 @@ test('scrolling over what a tap opens on the first screen changes nothing', asyn
   const lab = await firstScreen(PHONE);
   const { page } = lab;
 
-  for (const [opener, opened] of [['.client-face', '.write-form'], ['.tree-znode[data-key="/orders"]', '.znode-popover']]) {
+  for (const [opener, opened] of [['.client-face', '.write-form'], ['.tree-znode[data-key="/price"]', '.znode-popover']]) {
     await tap(page, opener);
     await assertOnlyScrolls(page, opened);
     await lab.key('Escape');

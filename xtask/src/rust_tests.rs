@@ -20,6 +20,7 @@ const EXAMPLES: [&str; 3] = ["embedded", "leader_failure", "three_servers"];
 
 /// Parts of the names of the tests that belong to the second tier, because they take about five seconds or more.
 const SLOW: &[&str] = &[
+    "article::tests::hints::",
     "article::tests::pictures::",
     "article::tests::sequences::",
     "bench::",
@@ -36,6 +37,7 @@ const SLOW: &[&str] = &[
     "every_lesson_is_silent_after_a_kill",
     "every_lesson_keeps_its_run_when_captions_are_added",
     "every_lesson_speaks_its_language",
+    "every_lesson_speaks_while_it_plays",
     "every_line_and_finding_has_its_words",
     "exclusive_locks_have_one_holder_at_a_time",
     "headline_counts_and_picture_agree",

@@ -70,7 +70,7 @@ fn lesson() -> Value {
     state.act(Action::Command(Command::Kill { server: ServerId(3) }));
     step_until(&mut state, LEADS_AGAIN);
 
-    let file = state.recorded().unwrap();
+    let file = state.recorded().unwrap().file;
     let (mut draft, mut state) =
         (import(&scenario_file::read(&file).unwrap()).unwrap(), State::after(Action::OpenFile(file)));
     for holds in [LEADS, HAS_COMMITTED, LEADS_AGAIN] {

@@ -27,8 +27,8 @@ impl Editing {
         // The passages need the room.
         state.layout.panels = OpenPanels::default();
         let mut editor = Editor::new(Box::new(BrowserStorage), state);
-        if let Some(file) = browser::handover::recorded() {
-            editor.apply(Edit::OpenFile(file), state);
+        if let Some(run) = browser::handover::recorded() {
+            editor.apply(Edit::OpenRun(run), state);
         }
         Some(Editing { editor, send: ctx.link().callback(Msg::Edit), focus: None })
     }

@@ -14,6 +14,7 @@ use crate::browser::address_bar::AddressBar;
 use crate::browser::film::{self, Film};
 use crate::browser::frame_loop::FrameLoop;
 use crate::browser::presenter::{PresenterTexts, PresenterWindow};
+use crate::browser::tab::Switch;
 use crate::browser::timers::Timers;
 use crate::browser::{self, Media, SizeWatch, appearance};
 use crate::pages::exam::Exam;
@@ -121,10 +122,14 @@ impl Component for App {
         state.layout.is_embedded = query.embed;
         let editing = editor::Editing::open(ctx, &mut state);
         if editing.is_none() {
+            state.layout.is_classroom = Switch::Classroom.is_on() && !query.embed;
             state.reduce(Action::Route(query.route(browser::hash())));
         }
         let address = navigation::take_over(&mut state);
         let send: Dispatch = ctx.link().callback(Msg::Do);
+        if Switch::Notes.is_on() && !query.embed {
+            send.emit(Action::Notes);
+        }
         let around = query.embed.then(|| browser::on_message(message_handler(ctx))).flatten();
         let laser = browser::follow_pointer("laser");
         let scenarios = browser::on_scenarios(ctx.link().callback(Msg::Scenarios));
@@ -240,10 +245,7 @@ impl Component for App {
                 <main class="centre">
                     { self.live().view() }
                     if s.mode.welcome().is_some() {
-                        <div class="welcome-sentence">
-                            <p data-testid="welcome">{ self.current_caption().text }</p>
-                            if let Some(countdown) = s.narrator().countdown() { { countdown_line(&countdown) } }
-                        </div>
+                        { self.welcome_sentence() }
                     } else if let Some(referee) = s.playback.referee() {
                         { band(s, referee) }
                     } else {
@@ -294,6 +296,9 @@ impl App {
         self.update_live_region();
         if let Some(notes) = self.notes.take() {
             self.notes = notes.show(&self.presenter_texts()).then_some(notes);
+            if self.notes.is_none() {
+                Switch::Notes.set(false);
+            }
         }
         if *self.stage != stage {
             self.stage = Rc::new(stage);
@@ -334,6 +339,20 @@ impl App {
         ]
     }
 
+    fn welcome_sentence(&self) -> Html {
+        let Words { text, why } = self.current_caption();
+        html! {
+            <div class="welcome-sentence">
+                <p data-testid="welcome">{ self.state.texts.unbroken(&text) }</p>
+                if let Some(countdown) = self.state.narrator().countdown() {
+                    { countdown_line(&countdown) }
+                } else {
+                    <p class="why" data-testid="why">{ why }</p>
+                }
+            </div>
+        }
+    }
+
     fn header(&self, scenario: Option<&ScenarioText>) -> Html {
         let (state, t) = (&self.state, &self.state.texts);
         let (section, title) = match &state.mode {
@@ -343,7 +362,8 @@ impl App {
             Mode::WhatIf(_) => (Section::WhatIf, t.t(Key::LiveWhatif)),
             Mode::Free => (Section::Free, self.setup_text()),
         };
-        html! { <Header {section} {title} is_classroom={state.layout.is_classroom}/> }
+        let is_over_course = matches!(state.dialog, Some(Dialog::Course(_)));
+        html! { <Header {section} {title} is_classroom={state.layout.is_classroom} {is_over_course}/> }
     }
 
     fn setup_text(&self) -> String {
@@ -419,7 +439,7 @@ impl App {
         }
         html! {
             <div class="notice travel" role="status" data-testid="travel">
-                <p>{ t.fill(Key::TimeTravelTravel, &[("n", &s.timeline().moment())]) }</p>
+                <p>{ t.fill(Key::TimeTravelTravel, &[("n", &s.time.ahead().unwrap_or(s.timeline()).moment())]) }</p>
                 <Button label={t.t(Key::TimeTravelTravelStop)} action={Action::Time(TimeAction::Stop)}/>
             </div>
         }

@@ -2,6 +2,7 @@
 
 use super::App;
 use crate::browser::presenter::PresenterWindow;
+use crate::browser::tab::Switch;
 use crate::browser::{self, appearance, film};
 use yew::Context;
 use zebu_lab_model::action::view_options::ViewAction;
@@ -114,7 +115,11 @@ impl App {
         let soon = matches!(action, Action::Ask { .. }) && self.state.player().is_playing();
         let needs = Needs::of(&action);
 
+        let was_classroom = self.state.layout.is_classroom;
         let changed = self.reduce(action);
+        if self.state.layout.is_classroom != was_classroom && !self.state.layout.is_embedded {
+            Switch::Classroom.set(!was_classroom);
+        }
         if self.reduced.holds() {
             self.state.skip_travel();
         }
@@ -127,7 +132,8 @@ impl App {
         self.schedule(needs);
 
         if notes {
-            self.notes = PresenterWindow::open(&self.state.texts.t(Key::ClassroomNotes));
+            self.notes = PresenterWindow::open(&self.state.texts.t(Key::ClassroomNotes), self.send.clone());
+            Switch::Notes.set(self.notes.is_some());
         }
         if answered {
             browser::store(ANSWERS, &self.state.view_options.answers_as_text());

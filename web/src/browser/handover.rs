@@ -5,12 +5,13 @@ use std::cell::Cell;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::course::page::Page;
 use zebu_lab_model::route::Route;
+use zebu_lab_model::state::RecordedRun;
 
 thread_local! {
     /// What was chosen on another page, until the lab has opened.
     static HANDED_OVER: Cell<Option<Action>> = const { Cell::new(None) };
     /// A scenario file, until the editor has opened.
-    static RECORDED: Cell<Option<String>> = const { Cell::new(None) };
+    static RECORDED: Cell<Option<RecordedRun>> = const { Cell::new(None) };
     /// The address of the page on which the course was chosen.
     static ORIGIN: Cell<Option<String>> = const { Cell::new(None) };
 }
@@ -38,12 +39,12 @@ pub fn handed_over() -> Option<Action> {
 }
 
 /// Opens a scenario file in the lesson editor.
-pub fn open_editor_with(file: String) {
-    RECORDED.set(Some(file));
+pub fn open_editor_with(run: RecordedRun) {
+    RECORDED.set(Some(run));
     browser::go(&Route::Editor);
 }
 
-/// The file that the editor was opened with.
-pub fn recorded() -> Option<String> {
+/// The run that the editor was opened with.
+pub fn recorded() -> Option<RecordedRun> {
     RECORDED.take()
 }

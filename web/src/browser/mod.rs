@@ -14,6 +14,7 @@ pub mod picture;
 pub mod presenter;
 pub mod progress;
 mod svg_painter;
+pub mod tab;
 pub mod texts;
 pub mod timers;
 pub mod worker;
@@ -115,13 +116,20 @@ pub fn on_key(send: Callback<Action>) -> Option<EventListener> {
 fn key_action(event: &KeyboardEvent) -> Option<Action> {
     // Dialogs keep their own keys; only Escape and ? are the page's then.
     let open = window()?.document()?.query_selector(".dialog").ok().flatten().map(|_| Dialog::Help);
-    if open.is_none() && article::takes_key(event) {
+    if event.key() == "PageUp" && is_at_top_of_course() {
+        Some(Action::Backward)
+    } else if open.is_none() && article::takes_key(event) {
         None
     } else if event.alt_key() {
         keyboard::alt_action(&event.key(), focus(), open)
     } else {
         keyboard::action(&event.key(), event.shift_key(), focus(), open)
     }
+}
+
+/// In class, a presenter's remote leads back from there. Further down, its key scrolls.
+fn is_at_top_of_course() -> bool {
+    find("[data-mode=stage] .dialog.course").is_some_and(|course| course.scroll_top() == 0)
 }
 
 /// Calls back with the messages of the surrounding page, as JSON.

@@ -1,6 +1,7 @@
 //! The page that compares six protocols: six stages, one clock, one set of controls, and a table of results.
 
 use crate::browser::frame_loop::FrameLoop;
+use crate::browser::tab::Switch;
 use crate::browser::{self, SizeWatch, appearance};
 use crate::widgets::context::Lab;
 use crate::widgets::dialog::Help;
@@ -96,7 +97,7 @@ impl Component for ComparePage {
             layouts,
             playhead: SharedPlayhead::default(),
             frames: FrameLoop::start(ctx.link().callback(Msg::Frame)),
-            is_classroom: false,
+            is_classroom: Switch::Classroom.is_on(),
             chosen: [0, blocking],
             shows_results: false,
             shows_help: false,
@@ -134,6 +135,7 @@ impl Component for ComparePage {
             }
             Msg::Do(Action::Classroom) => {
                 self.is_classroom = !self.is_classroom;
+                Switch::Classroom.set(self.is_classroom);
                 self.picture();
             }
             Msg::Do(Action::Faster(by)) => self.side.faster(by),
@@ -203,6 +205,7 @@ fn pane_texts(side: &Comparison, lang: Lang) -> Vec<Rc<Texts>> {
 fn stage(pane: &Pane, texts: &Texts, size: (f64, f64), cache: &mut LayoutCache) -> StageModel {
     let (world, events) = (pane.timeline().world(), pane.timeline().history().entries());
     let scene = Scene {
+        is_first_screen: false,
         world,
         view: &world.view(),
         mirror: None,

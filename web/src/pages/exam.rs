@@ -16,6 +16,7 @@ use zebu_lab_model::exam::form::{Field, Form, FormEdit, MAX_PROPOSERS, PROTOCOLS
 use zebu_lab_model::exam::mistake::Mistakes;
 use zebu_lab_model::pictures::colours::epoch_class;
 use zebu_lab_model::settings::SERVERS;
+use zebu_lab_model::state::RecordedRun;
 use zebu_lab_model::texts::protocols::{protocol, protocol_key};
 use zebu_lab_model::texts::{Key, Texts};
 
@@ -233,7 +234,7 @@ fn outcome_row(t: &Texts, send: &Dispatch, answer: &Answer, outcome: &Outcome) -
         <li>
             <span>{ answer.sentence(t, outcome) }</span>
             <button type="button" class="btn" onclick={send.reform(move |_| Action::OpenFile(watch.emit(())))}>{ t.t(Key::ExamWatch) }</button>
-            <button type="button" class="btn ghost" onclick={move |_| browser::handover::open_editor_with(edit.emit(()))}>{ t.t(Key::ExamEdit) }</button>
+            <button type="button" class="btn ghost" onclick={move |_| browser::handover::open_editor_with(RecordedRun { file: edit.emit(()), start: 0 })}>{ t.t(Key::ExamEdit) }</button>
         </li>
     }
 }

@@ -32,13 +32,17 @@ pub struct Props {
     /// What is shown.
     pub title: String,
     pub is_classroom: bool,
+    /// The course covers what is shown.
+    #[prop_or_default]
+    pub is_over_course: bool,
 }
 
 #[component]
-pub fn Header(Props { section, title, is_classroom }: &Props) -> Html {
+pub fn Header(Props { section, title, is_classroom, is_over_course }: &Props) -> Html {
     let t = use_lab().texts;
     let open = |dialog| Action::Open(Some(dialog));
-    let class = |own: &[Section]| if own.contains(section) { "head-entry is-current" } else { "head-entry" };
+    let current = if *is_over_course { Section::Lessons } else { *section };
+    let class = |own: &[Section]| if own.contains(&current) { "head-entry is-current" } else { "head-entry" };
     // The entry of the current section must not throw its run away.
     let enter = |own: Section, action| if own == *section { Action::Open(None) } else { action };
     let explore = (*section != Section::Explore).then(|| Callback::from(|_| browser::go(&Route::Explore(Vec::new()))));
@@ -48,7 +52,7 @@ pub fn Header(Props { section, title, is_classroom }: &Props) -> Html {
             <Button class="head-home" label="Zebu" title={t.t(Key::HeadHome)} action={Action::Route(String::new())}>
                 { icons::mark() }<span>{ "Zebu" }</span>
             </Button>
-            <h1 class="crumb">{ title }</h1>
+            <h1 class="crumb">if *is_over_course { { t.t(Key::CourseTitle) } } else { { title } }</h1>
             <nav class="head-entries">
                 <Button class={class(&[Section::Lessons, Section::Comparison])} label={t.t(Key::CourseTitle)}
                     action={open(Dialog::Course(Page::Overview))}/>

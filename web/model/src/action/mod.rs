@@ -141,6 +141,8 @@ pub enum Action {
     NextScenarioStep,
     /// The forward button of a presenter's remote. Like `NextScenarioStep`, but it also leaves an unsolved puzzle.
     Forward,
+    /// Its other button. From the start of a lesson it goes to the one before.
+    Backward,
     PreviousScenarioStep,
     /// Take back what the lesson didn't plan.
     BackToLesson,

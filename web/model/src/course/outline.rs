@@ -85,6 +85,11 @@ pub fn after(lesson: &str, path: Option<&Path>) -> Option<&'static str> {
     }
 }
 
+/// The lesson that [`after`] leads from to this one.
+pub fn before(lesson: &str, path: Option<&Path>) -> Option<&'static str> {
+    all_lessons().find(|earlier| after(earlier, path) == Some(lesson))
+}
+
 /// Whether a lesson is the first under its heading: on a path, or else in the course.
 pub fn begins_section(lesson: &str, path: Option<&Path>) -> bool {
     let begins = |section: &Section| section.lessons().next() == Some(lesson);

@@ -3,6 +3,7 @@
 use super::draft::{Draft, Field, NO_ANSWER, Passage};
 use crate::action::Parts;
 use crate::lessons::storyboard::NamedView;
+use crate::state::RecordedRun;
 use crate::texts::{Key, Lang};
 use serde_json::Value;
 use zebu_core::scenario::{Question, Text};
@@ -15,6 +16,8 @@ pub enum Edit {
     Record(Protocol, u32),
     CopyLesson(String),
     OpenFile(String),
+    /// Makes a draft of the run that was on the stage.
+    OpenRun(RecordedRun),
     OpenDraft(u32),
     DeleteDraft(u32),
     /// Goes to a passage, or to the start of the lesson.

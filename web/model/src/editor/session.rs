@@ -88,10 +88,11 @@ impl Editor {
                 );
             }
             Edit::CopyLesson(name) => match scenarios::lesson(&name) {
-                Some(lesson) => self.import(&lesson, false, state),
+                Some(lesson) => self.import(&lesson, false, 0, state),
                 None => self.tell(Key::EditorRefusedLesson),
             },
-            Edit::OpenFile(text) => self.open_file(&text, state),
+            Edit::OpenFile(text) => self.open_file(&text, 0, state),
+            Edit::OpenRun(run) => self.open_file(&run.file, run.start, state),
             Edit::OpenDraft(number) => match self.drafts.open(number) {
                 Some(draft) => self.open(draft, state),
                 None => self.tell(Key::EditorRefusedDraft),
@@ -161,23 +162,24 @@ impl Editor {
         state.reduce(Action::Time(TimeAction::Until(Goal::Moves(moves))));
     }
 
-    fn open_file(&mut self, text: &str, state: &mut State) {
+    fn open_file(&mut self, text: &str, start: u64, state: &mut State) {
         match scenario_file::open(text) {
             Ok((mut lesson, file)) => {
                 self.message = scenario_file::warnings(&file, &state.texts).map(|what| (Key::FileWarning, what));
                 lesson_file::restore_questions(&mut lesson.run, &file.json);
                 let mut notes = lesson.run.steps().iter().filter_map(|step| step.note.as_ref());
-                self.import(&lesson, notes.any(|note| note.en != note.zh), state);
+                self.import(&lesson, notes.any(|note| note.en != note.zh), start, state);
             }
             Err(error) => self.message = Some((Key::FileRefused, error.describe(&state.texts))),
         }
     }
 
-    fn import(&mut self, lesson: &Lesson, is_bilingual: bool, state: &mut State) {
+    /// The draft opens no earlier than at the moment `start`.
+    fn import(&mut self, lesson: &Lesson, is_bilingual: bool, start: u64, state: &mut State) {
         match lesson_file::import(lesson) {
             Ok(draft) => {
                 self.drafts.close();
-                self.open(Draft { is_bilingual, ..draft }, state);
+                self.open(Draft { is_bilingual, start: draft.start.max(start), ..draft }, state);
             }
             Err(ImportError::Puzzle) => self.tell(Key::EditorRefusedPuzzle),
             Err(ImportError::TooLong) => self.tell(Key::EditorRefusedLongFile),

@@ -1,4 +1,4 @@
-use super::draft::{Draft, Field};
+use super::draft::{Draft, Field, Passage};
 use super::edit::{DraftEdit, Edit};
 use super::lesson_file::{export, import};
 use super::session::{Editor, Screen};
@@ -15,6 +15,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
+use zebu_core::scenario::Text;
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::spec::Protocol;
 use zebu_core::sim::timed_fault::FaultChange;
@@ -246,4 +247,56 @@ fn a_draft_keeps_its_deployment_and_timed_faults() {
         assert_eq!(tab.state.view().servers[0].paused, is_paused);
     }
     assert_eq!(tab.state.view().digest(), seen);
+}
+
+#[test]
+fn a_lesson_from_a_run_begins_after_the_preparation_and_tells_each_action() {
+    let mut state = State::at("#/free");
+    let write =
+        |client, value| Command::Ask { client: ClientId(client), line: format!("set /price {value}"), via: None };
+    let split = Command::Partition { groups: vec![[4, 5].map(ServerId).into(), [1, 2, 3].map(ServerId).into()] };
+    let kill = Command::Kill { server: ServerId(1) };
+    for (command, seconds) in
+        [(write(0, 20), 1), (split, 0), (write(0, 30), 3), (write(1, 40), 1), (Command::HealAll, 5), (kill, 1)]
+    {
+        state.act(Action::Command(command));
+        state.act(Action::Time(TimeAction::Skip(seconds)));
+    }
+
+    let run = state.recorded().unwrap();
+    let mut editor = Editor::new(Box::new(Rc::new(Memory::default())), &mut state);
+    editor.apply(Edit::OpenRun(run), &mut state);
+    state.arrive();
+    let mut draft = editor.draft.unwrap();
+    let caption = Text { en: "All of it.".into(), zh: String::new() };
+    draft.passages.push(Passage { end: draft.recording.end, caption, view: "servers".into(), ..Passage::default() });
+
+    state.open_file_at_once(&export(&draft).unwrap());
+    assert!(state.playback.leader().unwrap().tree.iter().any(|znode| znode.path == "/price" && znode.data == "10"));
+
+    state.act(Action::Play);
+    let mut told = Vec::new();
+    while state.player().is_playing() {
+        state.reduce(Action::Frame(0.1, 600));
+        state.look();
+        told.push(state.narrator().caption().text);
+    }
+    told.dedup();
+    let told = told.join("\n");
+
+    let actions = [
+        "set /price 20",
+        "/price=20 is committed",
+        "4+5 has no majority",
+        "set /price 30",
+        "set /price 40",
+        "All links",
+        "/price=30 is discarded",
+        "Server 1 is down",
+    ];
+    let mut rest = told.as_str();
+    for action in actions {
+        rest = rest.split_once(action).unwrap_or_else(|| panic!("{action} is not in {told}")).1;
+    }
+    assert!(!told.contains("/orders") && !told.contains("Fast forward"), "{told}");
 }

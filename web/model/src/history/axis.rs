@@ -8,11 +8,11 @@ use crate::history::leaders::Leadership;
 use crate::history::outcomes::OutcomeKind;
 
 /// The room of all routine outcomes together.
-const MAX_ROUTINE_ROOM: f32 = 1.5;
+const MAX_ROUTINE_ROOM: f32 = 0.8;
 
 /// The newest landmarks fill so much room. All older ones share what is left, so the latest story stays legible.
 const NEWEST_ROOM: f32 = 11.0;
-const MAX_OLDER_ROOM: f32 = 3.0;
+const MAX_OLDER_ROOM: f32 = 2.0;
 
 /// What comes before the first landmark, which is usually the first election.
 const OPENING_ROOM: f32 = 0.2;
@@ -131,8 +131,12 @@ fn stretches(history: &History) -> Vec<Stretch> {
 fn name_room(landmark: &Landmark<'_>, routines: usize) -> f32 {
     match (landmark.weight, landmark.news) {
         (Weight::Routine, _) => (MAX_ROUTINE_ROOM / routines as f32).min(0.5),
-        (Weight::Consequence, _) => 0.7,
+        (Weight::Consequence, _) => 0.4,
         (_, News::Leader(_) | News::Outcome(OutcomeKind::Elected { .. })) => 0.8,
+        // The name of a write has its znode and its value.
+        (Weight::Fate, News::Outcome(_)) => 2.4,
+        (_, News::Outcome(OutcomeKind::Committed { .. })) => 1.9,
+        (_, News::Outcome(OutcomeKind::Waits { .. })) => 1.4,
         (_, News::Fault(fault)) if fault.kind != FaultKind::Split && fault.places.is_empty() => 0.9,
         (_, News::Fault(_) | News::Outcome(_) | News::Minority { .. } | News::Lock(_)) => 1.2,
     }

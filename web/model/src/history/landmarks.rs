@@ -45,7 +45,7 @@ pub enum Weight {
     Consequence,
     /// A fault, a repair, or a step of the story that they begin.
     Story,
-    /// A write is lost or saved, or an invariant is violated.
+    /// A write is not carried out or survives its leader, or an invariant is violated.
     Fate,
     Bookmark,
 }
@@ -141,13 +141,15 @@ fn weight(outcome: &OutcomeKind, is_commit_next: bool) -> Weight {
     match outcome {
         // The last of a series stands for all.
         OutcomeKind::Committed { .. } if is_commit_next => Weight::Routine,
-        OutcomeKind::CaughtUp { .. } | OutcomeKind::WatchFired { .. } => Weight::Routine,
+        OutcomeKind::CaughtUp { .. } | OutcomeKind::Answered { .. } | OutcomeKind::WatchFired { .. } => Weight::Routine,
         OutcomeKind::GaveUp { .. } | OutcomeKind::NoMajority { .. } => Weight::Consequence,
         OutcomeKind::Committed { .. }
         | OutcomeKind::Waits { .. }
         | OutcomeKind::Elected { .. }
         | OutcomeKind::SessionExpired { .. } => Weight::Story,
-        OutcomeKind::Discarded { .. } | OutcomeKind::Lost { .. } | OutcomeKind::Survived { .. } => Weight::Fate,
+        OutcomeKind::Discarded { .. } | OutcomeKind::NotCarriedOut { .. } | OutcomeKind::Survived { .. } => {
+            Weight::Fate
+        }
     }
 }
 

@@ -41,6 +41,7 @@ const REAL_STEPS: usize = 32;
 const BRANCHES: usize = 24;
 
 /// A run with its past.
+#[derive(Clone)]
 pub struct Timeline {
     driver: Driver,
     moment: u64,

@@ -4,16 +4,17 @@
 
 use crate::history::importance::{Importance, importance};
 use crate::history::load::is_routine;
-use crate::history::outcomes::{Outcome, OutcomeKind, Side};
+use crate::history::outcomes::{Hindrance, Outcome, OutcomeKind, Side};
 use std::mem::discriminant;
 use std::rc::Rc;
 use std::time::Duration;
+use zebu_core::client::command_line;
 use zebu_core::collections::order;
 use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::protocol_event::{ProtocolEvent, StandDown, SyncKind};
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::time::Instant;
-use zebu_core::typed::message::{MessageKind, Subject, Transaction};
+use zebu_core::typed::message::{ClientRequest, MessageKind, Subject, Transaction};
 use zebu_core::typed::trace::{SessionChange, TraceEvent, TraceRecord};
 use zebu_core::typed::view::Place;
 
@@ -36,6 +37,8 @@ pub struct Wave {
     pub outcomes: Vec<OutcomeKind>,
     /// The running servers of the side on which it happens. Empty unless the network is split.
     pub side: Vec<ServerId>,
+    /// A command has begun it.
+    pub is_action: bool,
 }
 
 /// What the waves of a move depend on, besides its records.
@@ -173,6 +176,9 @@ impl Waves {
                 self.begin(kind, event, record.at, now.moment);
             }
         }
+        if let Some((request, at)) = waiting_request(records, now) {
+            self.begin(WaveKind::Other, &request, at, now.moment);
+        }
         order::sort_by_key(&mut self.0[known..], Wave::weight);
 
         if !outcomes.is_empty() {
@@ -187,7 +193,9 @@ impl Waves {
             }
         }
 
+        let is_action = records.iter().any(|record| matches!(record.event, TraceEvent::Command { .. }));
         for wave in &mut self.0[known..] {
+            wave.is_action = is_action;
             if now.sides.len() > 1
                 && let Some(side) = now.side_of(wave.server())
             {
@@ -199,7 +207,16 @@ impl Waves {
     fn begin(&mut self, kind: WaveKind, event: &TraceEvent, at: Instant, moment: u64) {
         let new_epoch = self.open_at(at).find_map(Wave::proposed_epoch);
         let event = Rc::new(event.clone());
-        self.0.push(Wave { moment, at, kind, event, new_epoch, outcomes: Vec::new(), side: Vec::new() });
+        self.0.push(Wave {
+            moment,
+            at,
+            kind,
+            event,
+            new_epoch,
+            outcomes: Vec::new(),
+            side: Vec::new(),
+            is_action: false,
+        });
     }
 
     /// Those that have begun up to a moment.
@@ -344,9 +361,26 @@ impl Waves {
     }
 }
 
-/// Commits, watches and returns can come by the dozen.
+/// A client without a connection reports a request only when it sends it, which may be much later, or never.
+fn waiting_request(records: &[TraceRecord], now: Circumstances<'_>) -> Option<(TraceEvent, Instant)> {
+    let record = records.first()?;
+    let TraceEvent::Command { command: Command::Ask { client, line, .. } } = &record.event else { return None };
+    let request = ClientRequest::new(line.trim(), command_line::parse(line).ok()?);
+    now.disconnected
+        .contains(client)
+        .then_some((TraceEvent::Asked { client: *client, server: None, request }, record.at))
+}
+
+/// Commits, answers, watches and returns can come by the dozen.
 fn is_turning_point(outcome: &OutcomeKind) -> bool {
-    !matches!(outcome, OutcomeKind::Committed { .. } | OutcomeKind::WatchFired { .. } | OutcomeKind::CaughtUp { .. })
+    !matches!(
+        outcome,
+        OutcomeKind::Committed { .. }
+            | OutcomeKind::Answered { .. }
+            | OutcomeKind::NotCarriedOut { why: Hindrance::Refusal(Some(_)), .. }
+            | OutcomeKind::WatchFired { .. }
+            | OutcomeKind::CaughtUp { .. }
+    )
 }
 
 /// The server at which an event happens.

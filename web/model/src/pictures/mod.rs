@@ -65,6 +65,8 @@ pub struct Scene<'a> {
     pub is_asking: bool,
     /// Whether the small trees of all servers stand beside the large one.
     pub shows_replicas: bool,
+    /// Its visitor knows no terms yet, so it has each one only when that is needed.
+    pub is_first_screen: bool,
     /// The message that is followed.
     pub focus: crate::follow::Focus<'a>,
     pub selected: ServerId,

@@ -1,6 +1,7 @@
 //! Checks what the lab says in all lessons. With `--nocapture`, the tests print it for proofreading.
 
-use crate::action::View;
+use crate::action::{Action, View};
+use crate::course::outline;
 use crate::drawing::check;
 use crate::lessons::scenarios;
 use crate::pictures::Scene;
@@ -157,4 +158,23 @@ fn an_observer_casts_no_vote() {
 fn has_key(text: &str) -> bool {
     let goes_on = |rest: &str| rest.starts_with(char::is_alphabetic);
     ["event.", "protocol.", "check."].iter().any(|group| text.split(group).skip(1).any(goes_on))
+}
+
+#[test]
+fn every_lesson_speaks_while_it_plays() {
+    let mut blank = BTreeSet::new();
+    for name in outline::all_lessons() {
+        let mut state = State::at_start_of(name, Lang::En);
+        let mut silent_frames = 0;
+        while state.timeline().driver().outcome().is_none() {
+            let action = if state.player().is_playing() { Action::Frame(0.1, 600) } else { Action::Play };
+            state.reduce(action);
+            state.look();
+
+            let is_silent = state.player().is_playing() && state.narrator().caption().text.is_empty();
+            silent_frames = if is_silent { silent_frames + 1 } else { 0 };
+            blank.extend((silent_frames > 8).then_some(name));
+        }
+    }
+    assert!(blank.is_empty(), "{blank:?}");
 }

@@ -5,7 +5,7 @@ use crate::lessons::scenario_file;
 use crate::sharing::export;
 use crate::state::State;
 use crate::texts::{Lang, Texts, failures};
-use zebu_core::explore::ExperimentSpec;
+use zebu_core::explore::{ExperimentSpec, Exploration, Options};
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Location, Preset};
 use zebu_core::sim::timed_fault::{FailureSpec, FaultChange, FaultSpec};
@@ -48,7 +48,7 @@ fn an_experiment_opens_before_its_fault_and_is_the_run_of_the_report() {
     assert_eq!(shown.measurements().unwrap().samples(), world.measurements().unwrap().samples());
 
     let history = state.timeline().history();
-    let sizes = (history.entries().len(), history.highlights().count(), state.playback.run_bytes());
+    let sizes = (history.entries().len(), history.highlights().count(), state.playback.bytes_of(state.timeline()));
     assert!(sizes.0 < 300 && sizes.1 < 30 && sizes.2 < 30_000_000, "{sizes:?}");
 
     state.act(Action::Reset);
@@ -82,7 +82,7 @@ fn links_saved_runs_and_recordings_keep_deployments_and_faults() {
         for action in [
             Action::Route(state.location().address()),
             Action::Time(saved),
-            Action::OpenFile(state.recorded().unwrap()),
+            Action::OpenFile(state.recorded().unwrap().file),
         ] {
             let mut other = State::new(Lang::Zh);
             other.act(action);
@@ -161,4 +161,32 @@ fn step_passes_over_the_load_to_the_fault_and_its_consequences() {
         said += &format!("{:?}", state.narrator().caption());
     }
     assert!(said.contains("Site A is cut off.") && said.contains("vote") && !said.contains("committed"), "{said}");
+}
+
+#[test]
+fn a_run_from_a_report_shows_nothing_of_its_failure_before_it_names_it() {
+    let deployment = Preset::TwoSites.deployment();
+    let mut options = Options::default();
+    options.seeds = 1;
+    let exploration = Exploration::new(&deployment, options).unwrap();
+    let tasks = (0..).map_while(|number| serde_json::to_value(exploration.task(number)?).ok());
+    let experiments = tasks.map(|task| serde_json::from_value::<ExperimentSpec>(task["experiment"].clone()).unwrap());
+
+    for experiment in experiments.filter(|experiment| !experiment.faults.is_empty()).step_by(40) {
+        let fault = experiment.faults.iter().min_by_key(|fault| fault.after_ms).unwrap();
+        let mut state = State::new(Lang::En);
+        state.reduce(Action::Route(experiment::link(&experiment)));
+        while state.goal().is_some() {
+            state.reduce(Action::Frame(0.016, 60));
+            state.look();
+            assert!(state.view().at.millis() < u64::from(fault.after_ms), "{fault:?}");
+        }
+
+        let headline = state.narrator().caption().text;
+        assert!(
+            headline.starts_with("In 1.") && headline.contains(&failures::describe(&state.texts, &fault.what)),
+            "{headline}"
+        );
+        assert!(state.timeline().frontier() > state.timeline().moment());
+    }
 }

@@ -112,7 +112,8 @@ pub(super) fn closes_tools(action: &Action) -> bool {
         }
         Action::Show(_) | Action::Menu(_) | Action::Open(_) | Action::Classroom | Action::Lasso => true,
         Action::NextMessage | Action::NextScenarioStep | Action::RunToEnd | Action::Reset => true,
-        Action::Route(_) | Action::Scenario(_) | Action::Exercise(_) | Action::Leave | Action::Forward => true,
+        Action::Route(_) | Action::Scenario(_) | Action::Exercise(_) | Action::Leave => true,
+        Action::Forward | Action::Backward => true,
         _ => false,
     }
 }

@@ -19,7 +19,7 @@ fn a_run_stops_at_its_memory_limit_with_a_notice() {
     let end = s.timeline().moment();
     assert!(end > 600 && end < 100_000, "{end}");
     assert!(s.notice_text().contains("8 MB"), "{}", s.notice_text());
-    assert!(s.playback.run_bytes() < 12_000_000, "{}", s.playback.run_bytes());
+    assert!(s.playback.bytes_of(s.timeline()) < 12_000_000, "{}", s.playback.bytes_of(s.timeline()));
     // Nothing makes it grow any more: not a step, not playback.
     s.reduce(Action::Dismiss);
     s.reduce(Action::Step);

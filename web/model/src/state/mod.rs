@@ -107,6 +107,7 @@ pub use navigation::Onward;
 pub use notice::Notice;
 pub use reading::Pause;
 pub(crate) use saving::MAX_EDITED_MOMENT;
+pub use saving::RecordedRun;
 
 use crate::action::view_options::ViewOptions;
 use crate::action::{Dialog, Target};

@@ -137,7 +137,12 @@ impl Mode {
 
     /// How much playback tells.
     pub(super) fn detail(&self) -> Detail {
-        if self.welcome().is_some() { Detail::Outcomes } else { Detail::Steps }
+        match self {
+            Mode::Welcome(_) => Detail::Outcomes,
+            Mode::Lesson(open) if open.place_in_course().is_some() => Detail::Steps,
+            Mode::Live(_) => Detail::Steps,
+            Mode::Lesson(_) | Mode::Free | Mode::WhatIf(_) => Detail::Actions,
+        }
     }
 
     /// The run at its beginning.

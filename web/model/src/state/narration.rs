@@ -9,7 +9,7 @@ use crate::history::playback::headline::{self, Detail, Told, told_waves};
 use crate::history::playback::player::plays_in_real_time;
 use crate::history::playback::summary::Summary;
 use crate::history::playback::{outcome_captions, situation_captions};
-use crate::history::situation::Situation;
+use crate::history::situation::{Situation, Standing};
 use crate::history::waves::{FailoverStep, Wave, WaveKind, WriteStep};
 use crate::state::following::Following;
 use crate::state::mode::Mode;
@@ -107,8 +107,22 @@ impl<'a> Narrator<'a> {
         }
 
         let lock = situation_captions::lock(self.texts, &self.playback.view);
-        let lines: Vec<String> = self.reminder(lock.is_some()).into_iter().chain(lock).collect();
+        let mut lines: Vec<String> = self.reminder(lock.is_some()).into_iter().chain(lock).collect();
+        if lines.len() < 2 && self.has_new_leader(situation) {
+            lines.extend(situation_captions::nothing_is_lost(self.texts, timeline.world(), outcomes));
+        }
         Caption { text, why: if lines.is_empty() { why } else { lines.join(" ") } }
+    }
+
+    /// The first screen goes on writing, so there an election stays news until all servers are back.
+    fn has_new_leader(self, situation: &Situation) -> bool {
+        let Standing::Working { voters, .. } = &situation.standing else { return false };
+        match self.playback.player.detail() {
+            Detail::Outcomes => voters.len() < self.playback.view.servers.len(),
+            Detail::Steps | Detail::Actions => {
+                self.recent.iter().any(|outcome| matches!(outcome.kind, OutcomeKind::Elected { .. }))
+            }
+        }
     }
 
     fn summary(self) -> String {
@@ -121,7 +135,7 @@ impl<'a> Narrator<'a> {
         let is_routine = |kind: &OutcomeKind| match self.playback.player.detail() {
             // The first screen goes on writing. It only waits for a discarded write to be seen.
             Detail::Outcomes => !matches!(kind, OutcomeKind::Discarded { .. }),
-            Detail::Steps => match kind {
+            Detail::Steps | Detail::Actions => match kind {
                 OutcomeKind::Committed { .. } => has_lock || self.playback.own_commands().is_empty(),
                 OutcomeKind::WatchFired { .. } => has_lock,
                 _ => false,

@@ -82,7 +82,7 @@ fn watch_passage(state: &mut State, name: &str) -> f64 {
     state.reduce(Action::Play);
     // Messages that are followed one by one each get their time. The limit for the whole lesson holds for them too.
     let watched = watch(state, if state.is_following() { 150.0 } else { 25.0 });
-    assert!(!state.player().is_playing(), "{name}: a passage takes too long");
+    assert!(!state.player().is_playing(), "{name}: a passage takes too long: {:#?}", watched.captions);
 
     let played = state.timeline().history().entries().iter().filter(|entry| entry.event > start);
     let decisive = played.map(|entry| entry.importance).max().filter(|most| *most >= Importance::Step);

@@ -32,6 +32,14 @@ impl Navigation {
         self.path.filter(|path| path.lessons().any(|name| name == lesson))
     }
 
+    /// The lesson that comes before the open lesson or exercise.
+    pub(super) fn previous_lesson(&self, mode: &Mode) -> Option<&'static str> {
+        match mode.exercise() {
+            Some(exercise) => Some(exercise.subject.lesson()),
+            None => outline::before(mode.course_lesson()?, self.path(mode)).filter(|_| scenarios::are_complete()),
+        }
+    }
+
     /// What comes after the open lesson.
     pub fn onward(&self, mode: &Mode) -> Option<Onward> {
         if let Some(exercise) = mode.lesson()?.next_exercise() {

@@ -97,3 +97,17 @@ fn addresses_that_lead_nowhere_say_so() {
         assert!(State::at(hash).notice.is_some(), "{hash}");
     }
 }
+
+#[test]
+fn the_remote_goes_back_through_a_whole_path() {
+    let path = &PATHS[0];
+    let mut state = State::at(&format!("#/s/{}?paused&path={}", path.lessons().last().unwrap(), path.name));
+    let mut visited = Vec::new();
+    for _ in 0..400 {
+        visited.extend(state.mode.course_lesson().map(String::from));
+        state.act(Action::Backward);
+    }
+
+    visited.dedup();
+    assert!(visited.iter().rev().eq(path.lessons()), "{visited:?}");
+}

@@ -289,15 +289,18 @@ impl Playback {
         Axis::of(self.timeline.history()).moment_at(share.clamp(0.0, 1.0))
     }
 
-    /// About how many bytes the run takes.
-    pub(super) fn run_bytes(&self) -> usize {
-        self.timeline.bytes(clone_bytes(&self.view))
+    /// About how many bytes a timeline of this run takes.
+    pub(super) fn bytes_of(&self, timeline: &Timeline) -> usize {
+        timeline.bytes(clone_bytes(&self.view))
     }
 
     /// Why the run has to stop, if it has reached its memory limit and would grow.
-    pub(super) fn check_memory(&self) -> Result<(), Notice> {
+    pub(super) fn check_memory(&self, ahead: Option<&Timeline>) -> Result<(), Notice> {
+        let timeline = ahead.unwrap_or(&self.timeline);
         // The live mode has its own limits.
-        let grows = self.mirror().is_none() && self.timeline.moment() >= self.timeline.frontier();
-        if grows { self.memory_limit.check(self.run_bytes(), self.timeline.frontier()) } else { Ok(()) }
+        if self.mirror().is_some() || timeline.moment() < timeline.frontier() {
+            return Ok(());
+        }
+        self.memory_limit.check(self.bytes_of(timeline), timeline.frontier())
     }
 }

@@ -93,6 +93,7 @@ impl State {
             is_asking: self.reading().is_some_and(Reading::is_asking),
             shows_replicas: self.layout.uses_tools(&self.mode, &self.playback)
                 || scene::shows_replicas(self.mode.lesson(), self.view()),
+            is_first_screen: self.mode.welcome().is_some(),
             focus: self.following.focus(self.viewpoint()),
             selected: self.selected,
             texts: &self.texts,

@@ -32,6 +32,13 @@ pub(super) fn saved_run(playback: &Playback, mode: &Mode, time: &TimeTravel, opt
         }
         Some(open) => (playback.setup.clone(), Script::File(Box::new(open.lesson.run.clone()))),
     };
+    // For whoever opens it, the known solution would pass for the sender's own. So they get the puzzle.
+    if let Some(start) = playback.timeline.driver().referee().and_then(|referee| referee.start)
+        && mode.attempt().is_demonstration
+    {
+        return SavedRun::new(setup, script, start, None);
+    }
+
     let mut run =
         SavedRun::new(setup, script, playback.timeline.moment(), Some(playback.timeline.world().view().digest()));
     run.places = options.places();
@@ -67,8 +74,17 @@ pub(super) fn records(playback: &Playback, mode: &Mode) -> Vec<TraceRecord> {
     }
 }
 
-/// The run up to now as a scenario file without notes. A run that is too long for the editor is refused.
-pub(super) fn recording(playback: &Playback) -> Result<String, Notice> {
+/// A run on its way to the editor.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RecordedRun {
+    /// A scenario file without notes.
+    pub file: String,
+    /// The moment of that file at which the lab's preparation is over, and the author's own run begins.
+    pub start: u64,
+}
+
+/// The run up to now. One that is too long for the editor is refused.
+pub(super) fn recording(playback: &Playback) -> Result<RecordedRun, Notice> {
     let now = playback.timeline.moment();
     let commands = playback.timeline.commands();
     // In a file, each step is a move too.
@@ -76,16 +92,22 @@ pub(super) fn recording(playback: &Playback) -> Result<String, Notice> {
         return Err(Notice::new(Key::EditorRefusedLongFile));
     }
 
+    let prepared = commands.len() - playback.own_commands().len();
     let mut steps = Vec::new();
-    let mut last = 0;
-    for (at, action) in commands {
+    let (mut last, mut start) = (0, 0);
+    for index in 0..=commands.len() {
+        let command = commands.get(index);
+        let at = command.map_or(now, |(at, _)| *at);
         steps.extend(step_over(at - last));
-        steps.push(RunStep::from(action.clone()));
-        last = *at;
+        if index == prepared && prepared > 0 {
+            start = at + steps.len() as u64;
+        }
+        steps.extend(command.map(|(_, action)| RunStep::from(action.clone())));
+        last = at;
     }
-    steps.extend(step_over(now - last));
 
-    Ok(zebu_scenario_file::write(&Run::new(playback.setup.clone()).with_steps(steps)).to_string())
+    let file = zebu_scenario_file::write(&Run::new(playback.setup.clone()).with_steps(steps)).to_string();
+    Ok(RecordedRun { file, start })
 }
 
 /// The step that lets so many events happen, if any.

@@ -66,7 +66,7 @@ fn a_recorded_run_opens_again_and_ends_in_the_same_state() {
         state.reduce(Action::Step);
     }
     let digest = state.timeline().world().digest();
-    let text = state.recorded().unwrap();
+    let text = state.recorded().unwrap().file;
     state.reduce(Action::OpenFile(text));
     state.reduce(Action::RunToEnd);
     assert!(matches!(state.timeline().driver().outcome(), Some(ScenarioOutcome::Met { .. })));

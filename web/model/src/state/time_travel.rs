@@ -41,6 +41,16 @@ pub(super) enum Return {
     Instant(Instant),
 }
 
+impl Return {
+    /// `None` until the run has come so far.
+    fn moment(self, timeline: &Timeline) -> Option<u64> {
+        match self {
+            Return::Moment(moment) => (moment <= timeline.frontier()).then_some(moment),
+            Return::Instant(at) => (at <= timeline.world().now()).then(|| timeline.history().moment_at(at)),
+        }
+    }
+}
+
 /// How a run to a goal has ended.
 pub(super) struct GoalOutcome {
     /// Why the goal was missed.
@@ -54,6 +64,8 @@ pub(super) struct GoalOutcome {
 #[derive(Default)]
 pub struct TimeTravel {
     pending: Option<PendingRun>,
+    /// The run that goes on to the goal out of sight, while the page stands at the moment that it returns to.
+    ahead: Option<Box<Timeline>>,
     pub bookmarks: Vec<Bookmark>,
     /// The moment the pointer is over, and the world then.
     pub preview: Option<(u64, Rc<WorldView>)>,
@@ -71,24 +83,36 @@ impl TimeTravel {
     }
 
     pub(super) fn start(&mut self, pending: PendingRun) {
+        self.stop();
         self.pending = Some(pending);
     }
 
     pub(super) fn stop(&mut self) {
         self.pending = None;
+        self.ahead = None;
+    }
+
+    /// The run that is computed out of sight, if there is one.
+    pub fn ahead(&self) -> Option<&Timeline> {
+        self.ahead.as_deref()
     }
 
     /// Makes at most so many moves towards the goal. `None` unless that ends the run.
     pub(super) fn advance(&mut self, playback: &mut Playback, texts: &Texts, moves: u64) -> Option<GoalOutcome> {
         let mut pending = self.pending.take()?;
+        let result = pending.run_until.advance(self.ahead.as_deref_mut().unwrap_or(&mut playback.timeline), moves);
+        if matches!(result, RunResult::Unfinished) {
+            self.show_progress(playback, pending.returns_to);
+            self.pending = Some(pending);
+            return None;
+        }
+
+        if let Some(ahead) = self.ahead.take() {
+            playback.timeline = *ahead;
+        }
         let timeline = &mut playback.timeline;
-        let notice = match pending.run_until.advance(timeline, moves) {
-            RunResult::Unfinished => {
-                self.pending = Some(pending);
-                playback.note_jump();
-                return None;
-            }
-            RunResult::Reached => None,
+        let notice = match result {
+            RunResult::Unfinished | RunResult::Reached => None,
             RunResult::NotFound if pending.returns_to.is_some() => {
                 Some(Notice::new(Key::TimedPartlyComputed).with("time", texts.duration(timeline.world().now().0)))
             }
@@ -104,6 +128,18 @@ impl TimeTravel {
             None => {}
         }
         Some(arrival)
+    }
+
+    /// The page follows the run up to the moment that it returns to. What comes after that would give the end away.
+    fn show_progress(&mut self, playback: &mut Playback, returns_to: Option<Return>) {
+        if self.ahead.is_some() {
+            return;
+        }
+        if let Some(moment) = returns_to.and_then(|back| back.moment(&playback.timeline)) {
+            self.ahead = Some(Box::new(playback.timeline.clone()));
+            playback.timeline.seek(moment);
+        }
+        playback.note_jump();
     }
 
     /// Sets a bookmark that is named after the caption of this moment.

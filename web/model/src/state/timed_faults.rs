@@ -15,7 +15,9 @@ const OLD_NEWS: Duration = Duration::from_millis(500);
 pub(super) fn coming(playback: &Playback, texts: &Texts, last_event: Option<&Entry>) -> Option<Caption> {
     let now = playback.timeline.world().now();
     let first = playback.timed_faults().iter().min_by_key(|fault| fault.begins).filter(|fault| fault.begins > now)?;
-    if playback.player.is_playing() || last_event.is_some_and(|entry| now.since(entry.at) < OLD_NEWS) {
+    // A deployment only has to start before its failure, and that is no news.
+    let has_news = playback.deployment().is_none() && last_event.is_some_and(|entry| now.since(entry.at) < OLD_NEWS);
+    if playback.player.is_playing() || has_news {
         return None;
     }
 

@@ -102,7 +102,7 @@ fn walls_and_moves_survive_a_link_a_file_a_lesson_and_undo() {
         let import = TimeAction::Import(state.run().to_file().to_string());
         assert_eq!(State::after(Action::Time(import)).view().digest(), digest);
 
-        let mut lesson = Player::of(zebu_scenario_file::read(&state.recorded().unwrap()).unwrap().run);
+        let mut lesson = Player::of(zebu_scenario_file::read(&state.recorded().unwrap().file).unwrap().run);
         while !matches!(lesson.advance().unwrap(), Progress::Finished) {}
         assert_eq!(lesson.world().view().digest(), digest);
 

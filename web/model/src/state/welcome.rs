@@ -16,10 +16,10 @@ pub(super) const WRITER: ClientId = ClientId(0);
 /// The clients that write, each only while those before it wait behind a wall.
 const WRITERS: [ClientId; 3] = [WRITER, ClientId(1), ClientId(2)];
 
-pub(super) const ZNODE: &str = "/orders";
+pub(super) const ZNODE: &str = "/price";
 
-/// The first value. Smaller ones could be taken for the numbers of servers.
-const FIRST_VALUE: u32 = 21;
+/// They come in turn. Prices that only rise could be taken for positions in the log, and digits for servers.
+const PRICES: [&str; 12] = ["45", "80", "25", "60", "95", "40", "75", "20", "55", "90", "35", "70"];
 
 /// Seconds between a response and the next write.
 const REST: f64 = 1.2;
@@ -103,7 +103,7 @@ impl Welcome {
         WelcomeFrame::Play { writes: self.rest <= 0.0 && is_read && is_at_end && !self.awaits_return(playback) }
     }
 
-    /// New writes would push the lost one of a returning server out of sight.
+    /// New writes would push the discarded one of a returning server out of sight.
     fn awaits_return(&self, playback: &Playback) -> bool {
         self.disturbed_at.is_some_and(|at| playback.view.at.0 <= at.0 + MAX_RECOVERY_TIME)
             && playback.situation().is_some_and(|situation| matches!(situation.standing, Standing::CatchingUp { .. }))
@@ -130,19 +130,20 @@ pub(super) fn next_write(playback: &Playback) -> Option<Command> {
 
     let line = match leader.tree.iter().find(|znode| znode.path == ZNODE) {
         Some(znode) => {
-            // With the value that is stuck behind a wall, the lost write would look committed.
-            let next = znode.data.parse::<u32>().map_or(FIRST_VALUE, |value| value.wrapping_add(1));
-            format!("set {ZNODE} {}", next.wrapping_add(is_stuck(playback, next).into()))
+            let next = PRICES.iter().position(|price| *price == znode.data).map_or(0, |last| last + 1);
+            // With the value that is stuck behind a wall, the discarded write would look committed.
+            let price = PRICES.iter().cycle().skip(next).take(PRICES.len()).find(|price| !is_stuck(playback, price))?;
+            format!("set {ZNODE} {price}")
         }
-        None => format!("create {ZNODE} {FIRST_VALUE}"),
+        None => format!("create {ZNODE} {}", PRICES[0]),
     };
     Some(Command::Ask { client: writer.id, line, via: None })
 }
 
-fn is_stuck(playback: &Playback, value: u32) -> bool {
+fn is_stuck(playback: &Playback, value: &str) -> bool {
     let running = playback.view.servers.iter().filter(|server| server.state != DisplayState::Down);
     let mut open = running.filter_map(|server| server.log.last()).filter(|cell| !cell.committed);
-    open.any(|cell| cell.transaction.value_of(ZNODE) == Some(&value.to_string()))
+    open.any(|cell| cell.transaction.value_of(ZNODE) == Some(value))
 }
 
 /// The client whose turn it is to write, if it exists.

@@ -1,10 +1,14 @@
 //! The first screen.
 
-use crate::action::Action;
+use crate::action::{Action, View};
+use crate::drawing::check;
+use crate::history::outcomes::OutcomeKind;
 use crate::history::situation::Standing;
 use crate::state::State;
 use crate::state::welcome::{self, UNATTENDED, WRITER, ZNODE};
-use crate::texts::Lang;
+use crate::texts::{Caption, Lang};
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
 
@@ -46,10 +50,10 @@ fn command(state: &mut State, command: Command) {
 #[test]
 fn it_opens_elected_and_keeps_writing_through_a_follower() {
     let mut state = first_screen();
-    assert_eq!(value(&state), Some("23"));
+    assert_eq!(value(&state), Some("25"));
     assert!(headline(&state).starts_with("Five servers keep the same data"));
     assert_ne!(welcome::writer(&state.playback).unwrap().server, state.playback.leader().map(|leader| leader.id));
-    assert!(within(&mut state, 15.0, |state| value(state) == Some("26")));
+    assert!(within(&mut state, 15.0, |state| value(state) == Some("40")));
 }
 
 #[test]
@@ -72,23 +76,23 @@ fn writes_resume_soon_whenever_the_leader_is_stopped() {
 fn writes_resume_after_a_partition_and_after_a_lost_quorum() {
     let mut state = first_screen();
     state.reduce(Action::Partition("1,5 | 2,3,4".into()));
-    assert!(within(&mut state, 40.0, |state| value(state) == Some("25")));
+    assert!(within(&mut state, 40.0, |state| value(state) == Some("95")));
 
     command(&mut state, Command::Kill { server: ServerId(2) });
     assert!(!within(&mut state, 120.0, |state| standing(state) != Standing::NoMajority));
     assert!(headline(&state).contains("no majority"));
     command(&mut state, Command::HealAll);
-    assert!(within(&mut state, 45.0, |state| value(state) == Some("27")));
+    assert!(within(&mut state, 45.0, |state| value(state) == Some("75")));
 }
 
 #[test]
 fn a_value_of_the_visitor_stays_for_a_while() {
     let mut state = first_screen();
     within(&mut state, 1.0, |_| false);
-    state.reduce(Action::Ask { client: WRITER, via: None, line: "set /orders mine".into() });
+    state.reduce(Action::Ask { client: WRITER, via: None, line: "set /price mine".into() });
     assert!(within(&mut state, 6.0, |state| value(state) == Some("mine")));
     assert!(!within(&mut state, 15.0, |state| value(state) != Some("mine")));
-    assert!(within(&mut state, 15.0, |state| value(state) == Some("21")));
+    assert!(within(&mut state, 15.0, |state| value(state) == Some("45")));
 }
 
 #[test]
@@ -104,14 +108,14 @@ fn a_panel_keeps_the_run_and_stops_the_writer() {
     let mut state = first_screen();
     state.reduce(Action::Show(crate::action::Panel::Events));
     assert!(state.layout.has_panels(&state.mode));
-    assert!(!within(&mut state, 30.0, |state| value(state) != Some("23")));
+    assert!(!within(&mut state, 30.0, |state| value(state) != Some("25")));
 }
 
 #[test]
 fn a_server_returns_soon_after_its_links_are_repaired() {
     let mut state = State::at("#/");
     state.act(Action::Partition("1,2,3,4 | 5".into()));
-    assert!(within(&mut state, 30.0, |state| value(state) == Some("25")));
+    assert!(within(&mut state, 30.0, |state| value(state) == Some("95")));
 
     state.act(Action::Command(Command::HealAll));
     assert!(within(&mut state, 12.0, |state| state
@@ -125,7 +129,7 @@ fn a_server_returns_soon_after_its_links_are_repaired() {
 fn servers_that_have_missed_writes_are_not_said_to_keep_the_same_data() {
     let mut state = State::at("#/");
     state.act(Action::Partition("1,2,5 | 3,4".into()));
-    assert!(within(&mut state, 30.0, |state| value(state) == Some("25")));
+    assert!(within(&mut state, 30.0, |state| value(state) == Some("95")));
 
     state.act(Action::Command(Command::HealAll));
     state.look();
@@ -135,13 +139,13 @@ fn servers_that_have_missed_writes_are_not_said_to_keep_the_same_data() {
 }
 
 #[test]
-fn the_majority_does_not_write_the_value_that_the_minority_loses() {
+fn the_majority_does_not_write_the_value_that_the_minority_discards() {
     let mut state = State::at("#/");
     assert!(within(&mut state, 5.0, |state| state.view().clients[0].waiting.is_some()));
     state.act(Action::Partition("1,5 | 2,3,4".into()));
 
-    assert!(within(&mut state, 40.0, |state| value(state).is_some_and(|value| value != "23")));
-    assert_eq!(value(&state), Some("25"));
+    assert!(within(&mut state, 40.0, |state| value(state).is_some_and(|value| value != "25")));
+    assert_eq!(value(&state), Some("95"));
 }
 
 #[test]
@@ -150,4 +154,59 @@ fn routine_writes_leave_the_headline_alone() {
     let first = headline(&state);
 
     assert!(!within(&mut state, 120.0, |state| headline(state) != first));
+}
+
+#[test]
+fn the_first_button_loses_nothing_at_any_moment_of_a_write() {
+    let mut fates = BTreeSet::new();
+    for moves in 0.. {
+        let mut state = first_screen();
+        assert!(within(&mut state, 5.0, |state| state.view().clients[0].waiting.is_some()));
+        let known = state.timeline().history().outcomes().all().len();
+        for _ in 0..moves {
+            state.reduce(Action::Step);
+        }
+        let is_over = state.view().clients[0].waiting.is_none() && !state.timeline().is_busy();
+        command(&mut state, Command::Kill { server: ServerId(5) });
+
+        let said = RefCell::new(String::new());
+        let is_at_rest = within(&mut state, 60.0, |state| {
+            let Caption { text, why } = state.narrator().caption();
+            said.borrow_mut().push_str(&format!("{text} {why}\n").replace("nothing is lost", ""));
+            text.starts_with("Server 4 leads: 4 of 5") && why == "Everything that was confirmed is still there."
+        });
+        assert!(is_at_rest && !said.borrow().contains("lost"), "after {moves} moves: {}", said.borrow());
+
+        let outcomes = state.timeline().history().outcomes().all()[known..].iter().map(|outcome| &outcome.kind);
+        let of_write: Vec<_> = outcomes.filter(|kind| kind.requester().is_some()).collect();
+        let is_there = value(&state) == Some("60");
+        match of_write[..] {
+            [OutcomeKind::Committed { .. }] if is_there => fates.insert("committed"),
+            [OutcomeKind::Survived { .. }] if is_there && said.borrow().contains("unknown") => fates.insert("unknown"),
+            [OutcomeKind::NotCarriedOut { .. }] if !is_there && said.borrow().contains("A has to send it again") => {
+                fates.insert("not carried out")
+            }
+            _ => panic!("after {moves} moves: {of_write:?}"),
+        };
+        if is_over {
+            break;
+        }
+    }
+    assert_eq!(fates.len(), 3);
+}
+
+#[test]
+fn a_term_is_shown_only_once_it_is_needed() {
+    let words = |state: &State| check::words(&state.scene().draw(View::Stage));
+    let mut state = first_screen();
+    state.reduce(Action::Resize(1240.0, 470.0));
+    let has_term = |state: &State| {
+        ["election", "epoch", "broadcast", "znode", "no commit"]
+            .iter()
+            .any(|term| words(state).to_lowercase().contains(term))
+    };
+    assert!(!within(&mut state, 15.0, has_term), "{}", words(&state));
+
+    command(&mut state, Command::Kill { server: ServerId(5) });
+    assert!(within(&mut state, 10.0, has_term));
 }

@@ -85,10 +85,9 @@ pub fn caption(t: &Texts, event: &TraceEvent, need: usize) -> Option<Caption> {
             (t.fill(Key::EventWatchesCreation, &[("c", c), ("path", &path)]), brief(request))
         }
         TraceEvent::Answered { client: c, request, response, error, .. } if error.or(response.rollback()).is_some() => {
-            (
-                t.fill(Key::EventRefused, &[("c", c), ("answer", &responses::response(t, response))]),
-                t.fill(Key::EventRefusedWhy, &[("line", &brief(request))]),
-            )
+            let answer =
+                error.map_or_else(|| responses::response(t, response), |code| responses::refusal(t, request, code));
+            (t.fill(Key::EventRefused, &[("c", c), ("line", &brief(request)), ("answer", &answer)]), String::new())
         }
         TraceEvent::Answered { client, request, response, .. } => success(t, *client, request, response),
         TraceEvent::WatchFired { client: c, kind, path } => {
@@ -159,6 +158,9 @@ fn success(t: &Texts, client: ClientId, request: &ClientRequest, response: &Clie
             let key = if stat.data_length == 0 { Key::EventExists } else { Key::EventRead };
             (key, t.fill(Key::EventReadWhy, &[("n", &stat.version)]))
         }
+        ClientResponse::Success(Response::Children(names) | Response::Children2(names, _)) => {
+            (if names.is_empty() { Key::EventNoChildren } else { Key::EventChildren }, line.clone())
+        }
         ClientResponse::Committed(_) => (Key::EventWritten, String::new()),
         ClientResponse::Aborted(_) => (Key::EventAborted, String::new()),
         ClientResponse::Chosen(value) => return (t.fill(Key::EventChosen, &[("c", &client), ("value", value)]), line),
@@ -173,8 +175,8 @@ fn success(t: &Texts, client: ClientId, request: &ClientRequest, response: &Clie
 
     let path = paths::short_path(response.path().or(request.path()).unwrap_or_default());
     let answer = match response {
-        ClientResponse::Success(Response::Children(names)) => {
-            format!("[{}]", names.iter().map(|name| paths::short(name)).collect::<Vec<_>>().join(", "))
+        ClientResponse::Success(Response::Children(names) | Response::Children2(names, _)) => {
+            names.iter().map(|name| paths::short(name)).collect::<Vec<_>>().join(&t.t(Key::ListComma))
         }
         _ => members::brief_response(t, response).unwrap_or_else(|| responses::value(t, response)),
     };

@@ -4,7 +4,7 @@ use crate::texts::{Key, Texts, members, paths};
 use zebu_core::client::{Ending, command_line};
 use zebu_core::error::ZkError;
 use zebu_core::id::SessionId;
-use zebu_core::typed::message::{ClientRequest, ClientResponse};
+use zebu_core::typed::message::{ClientRequest, ClientResponse, Operation};
 use zebu_core::wire::client::{OpResult, Response};
 use zebu_core::wire::record::Stat;
 
@@ -20,6 +20,16 @@ pub fn request(t: &Texts, request: &ClientRequest) -> String {
 pub fn short_request(t: &Texts, asked: &ClientRequest) -> String {
     let path = asked.path().unwrap_or_default();
     request(t, asked).replacen(path, &paths::short_path(path), 1)
+}
+
+/// Like [`error`], but a znode that can't be created lacks its parent.
+pub fn refusal(t: &Texts, request: &ClientRequest, code: ZkError) -> String {
+    match request.path().and_then(|path| path.rsplit_once('/')) {
+        Some((parent, _)) if code == ZkError::NoNode && request.is(Operation::Create) => {
+            t.fill(Key::ResponseNoParent, &[("path", &paths::short_path(parent))])
+        }
+        _ => error(t, code),
+    }
 }
 
 pub fn error(t: &Texts, error: ZkError) -> String {

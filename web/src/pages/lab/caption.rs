@@ -92,7 +92,7 @@ fn lesson_words(t: &Texts, scenario: &ScenarioText) -> Html {
                 <p class="say" data-testid="note"><TextWithTerms text={scenario.note.clone()}/></p>
             }
             <div class="lesson-remarks">
-                if scenario.is_finished { <p class="outcome is-ok">{ ending(t, scenario) }</p> }
+                if scenario.is_finished { <p class={classes!("outcome", "is-ok", (scenario.score.1 > 0).then_some("is-score"))}>{ ending(t, scenario) }</p> }
                 if let Some(reason) = &scenario.failure { { failure_remark(t, reason) } }
                 if let Some(hint) = &scenario.hint { <p class="lesson-hint" data-testid="hint">{ hint }</p> }
                 if let Some((says, does)) = &scenario.textbook { { textbook_card(t, says, does) } }

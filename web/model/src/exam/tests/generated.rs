@@ -142,7 +142,7 @@ fn check_past_and_future(form: &Form, answer: &Answer, mut real: impl Replicated
     }
 }
 
-/// No guarantee breaks, all servers agree, and exactly the entries that the winner lacks are lost.
+/// No guarantee breaks, all servers agree, and exactly the entries that the winner lacks are discarded.
 fn check_lessons(form: &Form, answer: &Answer) {
     let disks: Vec<Vec<Zxid>> = answer.situation.state.servers().map(|(_, disk)| disk.entries(form.protocol)).collect();
     let all: BTreeSet<Zxid> = disks.iter().flatten().copied().collect();
@@ -152,7 +152,11 @@ fn check_lessons(form: &Form, answer: &Answer) {
         let lost: Vec<Zxid> = all.iter().filter(|entry| !kept.contains(entry)).copied().collect();
         let ranges: Vec<String> = crate::exam::fate::ranges(&lost, 2).into_iter().map(|(_, range)| range).collect();
 
-        let end = if lost.is_empty() { "No entry is lost.".into() } else { format!("lost: {}.", ranges.join(", ")) };
+        let end = if lost.is_empty() {
+            "No entry is discarded.".into()
+        } else {
+            format!("discarded: {}.", ranges.join(", "))
+        };
         assert!(words.ends_with(&end), "{}, server {}: {words}", form.address(), outcome.winner);
     }
 }

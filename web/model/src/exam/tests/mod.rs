@@ -165,7 +165,7 @@ fn without_a_majority_nothing_is_decided_until_servers_return() {
 #[test]
 fn a_term_of_raft_gets_no_second_leader() {
     let form = form(Protocol::RAFT, &["1", "1", "1 2"]).with(1, EPOCH, 1).with(2, EPOCH, 2).with(3, EPOCH, 2);
-    assert!(form.answer().watch()[0].ends_with("lost: 2:2."));
+    assert!(form.answer().watch()[0].ends_with("discarded: 2:2."));
 }
 
 /// Server 1 can replace 4:3 of server 2 by 2:3, and fail. Server 2 then votes for server 4, which removes 2:2.
@@ -215,7 +215,7 @@ fn raft_loses_an_entry_for_good_only_with_the_next_commit() {
     let (fate, entries) = answer.fates().pop().unwrap();
 
     assert_eq!(entries[0].to_string(), "4:2");
-    assert_eq!(fate.words(&answer.texts()).0, "Lost once the winner commits a write.");
+    assert_eq!(fate.words(&answer.texts()).0, "Discarded once the winner commits a write.");
     assert!(form(Protocol::RAFT, &["1 2 3 6", "1 2 3 6", "1 2 3", "1 4", "1"]).answer().winners().contains(&4));
 }
 

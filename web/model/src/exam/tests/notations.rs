@@ -71,8 +71,8 @@ fn a_loss_that_rests_on_a_reading_says_so() {
         answer.fate_words(&answer.texts(), &answer.fates().pop().unwrap().0).0
     };
 
-    assert_eq!(lost(&["0x200000001", "0x100000009", "0x200000001"]), "Lost if these are whole logs.");
-    assert_eq!(lost(&["1:8 2:1", "1:9", "1:8 2:1"]), "Lost.");
+    assert_eq!(lost(&["0x200000001", "0x100000009", "0x200000001"]), "Discarded if these are whole logs.");
+    assert_eq!(lost(&["1:8 2:1", "1:9", "1:8 2:1"]), "Discarded, and not carried out.");
 }
 
 #[test]

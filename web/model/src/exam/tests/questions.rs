@@ -43,7 +43,7 @@ fn in_figure_8_of_raft_the_entry_of_term_2_is_safe_only_in_e() {
         answer.table(),
         ["Committed: 1:1", "LostOnReturn[5]: 2:2", "LostWith[2, 3, 5]: 4:3", "KeptOnReturn[5]: 3:2"]
     );
-    assert!(answer.watch().last().unwrap().ends_with("lost: 2:2, 4:3."));
+    assert!(answer.watch().last().unwrap().ends_with("discarded: 2:2, 4:3."));
     assert!(c().down(&[1]).answer().table().contains(&"LostWith[5]: 2:2".into()));
 
     let e = form(RAFT, &["1 2 4", "1 2 4", "1 2 4", "1", "1 3"]).answer();
@@ -125,7 +125,7 @@ fn zxid_123_beats_122_and_nothing_is_lost() {
     for logs in [["123", "123", "122"], ["1:123", "1:123", "1:122"], ["(1, 123)", "(2, 123)", "(3, 122)"]] {
         let answer = form(ZOOKEEPER, &logs).down(&[2]).answer();
         assert_eq!((answer.winners(), answer.table()), (vec![1], vec!["Committed: 1:1–1:123".into()]));
-        assert!(answer.watch()[0].ends_with("No entry is lost."));
+        assert!(answer.watch()[0].ends_with("No entry is discarded."));
     }
     assert!(form(ZOOKEEPER, &["123", "", "122"]).remarks().contains("server 1 is 1:123"));
 }

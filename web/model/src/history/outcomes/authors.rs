@@ -41,6 +41,7 @@ pub(super) fn leads_to(request: &Request, transaction: &Transaction) -> bool {
         (Request::Delete { path, .. }, Transaction::Delete(changed))
         | (Request::SetAcl { path, .. }, Transaction::SetAcl(changed)) => path == changed,
         (Request::Multi { .. }, Transaction::Multi(_)) => true,
+        (Request::Reconfig { .. }, Transaction::Write { path, .. }) => path == "/zookeeper/config",
         _ => false,
     }
 }

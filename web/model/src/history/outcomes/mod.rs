@@ -14,11 +14,13 @@ pub use network::Side;
 use crate::history::driver::Driver;
 use observer::Observer;
 use std::rc::Rc;
+use std::sync::Arc;
+use zebu_core::error::ZkError;
 use zebu_core::id::{Epoch, ServerId, SessionId, Zxid};
 use zebu_core::protocol_event::{StandDown, SyncKind};
 use zebu_core::sim::command::ClientId;
 use zebu_core::time::Instant;
-use zebu_core::typed::message::{ClientRequest, Transaction};
+use zebu_core::typed::message::{ClientRequest, ClientResponse, Transaction};
 use zebu_core::typed::trace::TraceRecord;
 use zebu_core::wire::client::EventKind;
 
@@ -49,11 +51,14 @@ pub enum OutcomeKind {
     /// All voters that the leader can reach have acknowledged the write, and they are no quorum.
     Waits { write: Write, leader: ServerId, acks: Vec<ServerId> },
     /// The write has left a log, and no leader can commit it. `holders` are all servers that had it until now. The
-    /// others drop it when they join `leader`. Only a broken rule discards a write that `was_committed`.
-    Discarded { write: Write, leader: ServerId, holders: Vec<ServerId>, was_committed: bool },
-    /// A write has never reached a leader, and its client has stopped waiting.
-    Lost { client: ClientId, request: ClientRequest },
-    /// A new leader has the write and commits it, but its client has got no answer.
+    /// others drop it when they join `leader`. It is not carried out, or it `is_lost` if it was confirmed. That
+    /// needs a broken rule or lost disks.
+    Discarded { write: Write, leader: ServerId, holders: Vec<ServerId>, is_lost: bool },
+    /// A request has ended, and no log has it.
+    NotCarriedOut { client: ClientId, request: ClientRequest, why: Hindrance },
+    /// A request that changes nothing, such as a read, has its answer.
+    Answered { client: ClientId, request: ClientRequest, response: Arc<ClientResponse> },
+    /// A new leader commits a write that its predecessor had only proposed. That is unknown to its client.
     Survived { write: Write, leader: ServerId },
     /// A leader is established: `by` are a quorum that has its history.
     Elected { leader: ServerId, epoch: Epoch, by: Vec<ServerId> },
@@ -69,6 +74,19 @@ pub enum OutcomeKind {
     SessionExpired { session: SessionId, client: Option<ClientId>, leader: ServerId, ephemerals: Vec<String> },
 }
 
+/// Why a request is not carried out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Hindrance {
+    /// Its session or its client has ended while it waited for a connection.
+    NotSent,
+    /// A write was sent, but has reached no leader.
+    NoLeader,
+    /// The connection of a read has ended.
+    NoAnswer,
+    /// With the error, if that has reached the client.
+    Refusal(Option<ZkError>),
+}
+
 impl OutcomeKind {
     /// The proposed write that it is about.
     pub fn write(&self) -> Option<&Write> {
@@ -81,7 +99,25 @@ impl OutcomeKind {
             | OutcomeKind::GaveUp { .. }
             | OutcomeKind::NoMajority { .. }
             | OutcomeKind::CaughtUp { .. }
-            | OutcomeKind::Lost { .. }
+            | OutcomeKind::NotCarriedOut { .. }
+            | OutcomeKind::Answered { .. }
+            | OutcomeKind::WatchFired { .. }
+            | OutcomeKind::SessionExpired { .. } => None,
+        }
+    }
+
+    /// The client whose request ends with it.
+    pub fn requester(&self) -> Option<ClientId> {
+        match self {
+            OutcomeKind::Committed { write, .. }
+            | OutcomeKind::Discarded { write, .. }
+            | OutcomeKind::Survived { write, .. } => write.client,
+            OutcomeKind::NotCarriedOut { client, .. } | OutcomeKind::Answered { client, .. } => Some(*client),
+            OutcomeKind::Waits { .. }
+            | OutcomeKind::Elected { .. }
+            | OutcomeKind::GaveUp { .. }
+            | OutcomeKind::NoMajority { .. }
+            | OutcomeKind::CaughtUp { .. }
             | OutcomeKind::WatchFired { .. }
             | OutcomeKind::SessionExpired { .. } => None,
         }
@@ -99,7 +135,7 @@ impl OutcomeKind {
             | OutcomeKind::SessionExpired { leader, .. } => Some(*leader),
             OutcomeKind::CaughtUp { server, .. } => Some(*server),
             OutcomeKind::NoMajority { servers, .. } => servers.first().copied(),
-            OutcomeKind::Lost { .. } | OutcomeKind::WatchFired { .. } => None,
+            OutcomeKind::NotCarriedOut { .. } | OutcomeKind::Answered { .. } | OutcomeKind::WatchFired { .. } => None,
         }
     }
 
@@ -107,16 +143,17 @@ impl OutcomeKind {
     pub fn weight(&self) -> u8 {
         match self {
             OutcomeKind::CaughtUp { .. } => 1,
-            OutcomeKind::Committed { .. } => 2,
-            OutcomeKind::WatchFired { .. } => 3,
-            OutcomeKind::GaveUp { .. } => 4,
-            OutcomeKind::Elected { .. } => 5,
-            OutcomeKind::NoMajority { .. } => 6,
-            OutcomeKind::SessionExpired { .. } => 7,
-            OutcomeKind::Waits { .. } => 8,
-            OutcomeKind::Lost { .. } => 9,
-            OutcomeKind::Survived { .. } => 10,
-            OutcomeKind::Discarded { .. } => 11,
+            OutcomeKind::Answered { .. } => 2,
+            OutcomeKind::Committed { .. } => 3,
+            OutcomeKind::WatchFired { .. } => 4,
+            OutcomeKind::GaveUp { .. } => 5,
+            OutcomeKind::Elected { .. } => 6,
+            OutcomeKind::NoMajority { .. } => 7,
+            OutcomeKind::SessionExpired { .. } => 8,
+            OutcomeKind::Waits { .. } => 9,
+            OutcomeKind::NotCarriedOut { .. } => 10,
+            OutcomeKind::Survived { .. } => 11,
+            OutcomeKind::Discarded { .. } => 12,
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::authors;
 use super::network::{Network, Side};
-use super::requests::Requests;
+use super::requests::{Requests, needs_leader};
 use super::writes::{OpenWrites, changes_znodes};
 use super::{OutcomeKind, Write};
 use crate::history::driver::Driver;
@@ -16,7 +16,7 @@ use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::spec::Protocol;
 use zebu_core::time::Instant;
-use zebu_core::typed::message::{MessageKind, Subject, Transaction};
+use zebu_core::typed::message::{MessageKind, Operation, Subject, Transaction};
 use zebu_core::typed::trace::{SessionChange, TraceEvent, TraceRecord};
 use zebu_core::typed::view::{Place, ServerView, TransactionCache, WorldView};
 use zebu_core::wire::client::Request;
@@ -62,8 +62,9 @@ struct Move<'a> {
 /// Most moves only carry heartbeats or votes.
 pub(super) fn is_of_interest(event: &TraceEvent) -> bool {
     match event {
-        TraceEvent::Sent { message, .. } | TraceEvent::Delivered { message, .. } => {
-            message.kind == MessageKind::Request
+        TraceEvent::Sent { message, .. } => message.kind == MessageKind::Request,
+        TraceEvent::Delivered { message, .. } => {
+            matches!(message.kind, MessageKind::Request | MessageKind::Operation(_)) && !message.is_heartbeat
         }
         TraceEvent::Lost { kind, .. } => matches!(kind, MessageKind::Request | MessageKind::Operation(_)),
         TraceEvent::Synced { .. } | TraceEvent::Compacted { .. } | TraceEvent::ProtocolStep { .. } => false,
@@ -99,11 +100,11 @@ impl Observer {
             made.outcomes.extend(discarded);
         }
         made.outcomes.extend(self.writes.begin_waiting(&self.network, |server| leads(&self.leaders, server)));
-        self.find_lost_requests(&mut made);
+        self.find_unheard_requests(&mut made);
         made.outcomes
     }
 
-    fn find_lost_requests(&mut self, made: &mut Move<'_>) {
+    fn find_unheard_requests(&mut self, made: &mut Move<'_>) {
         if !self.requests.has_abandoned() {
             return;
         }
@@ -115,17 +116,30 @@ impl Observer {
             own.any(|flight| matches!(flight.message.kind, MessageKind::Operation(_)) && !flight.message.is_heartbeat)
                 || self.forwarded.iter().any(|(_, author)| *author == client)
         };
-        made.outcomes.extend(self.requests.take_lost(has_message));
+        made.outcomes.extend(self.requests.take_unheard(has_message));
     }
 
-    /// Only ZooKeeper's simulated clients report what they send.
-    fn take_request(&mut self, event: &TraceEvent) {
-        match event {
-            TraceEvent::Asked { client, request, .. } => self.requests.ask(*client, request),
-            TraceEvent::Answered { client, request, response, .. } => self.requests.answer(*client, request, response),
-            TraceEvent::Command { command: Command::KillClient { client } } => self.requests.forget(*client),
-            _ => {}
-        }
+    fn take_request(&mut self, event: &TraceEvent, made: &mut Move<'_>) {
+        let ended = match event {
+            TraceEvent::Command { command: Command::Ask { client, line, .. } } => {
+                return self.requests.make(*client, line);
+            }
+            TraceEvent::Asked { client, request, .. } => return self.requests.send(*client, request),
+            TraceEvent::Answered { client, request, response, .. } => {
+                return made.outcomes.extend(self.requests.answer(*client, request, response));
+            }
+
+            TraceEvent::Command { command: Command::KillClient { client } }
+            | TraceEvent::Session { client, what: SessionChange::Expired | SessionChange::Closed, .. } => *client,
+            // A failed login ends a client too, and is only reported like this.
+            TraceEvent::Session { client, what: SessionChange::Disconnected, .. }
+                if self.requests.has_unsent(*client) && made.has_ended(*client) =>
+            {
+                *client
+            }
+            _ => return,
+        };
+        made.outcomes.extend(self.requests.end(ended));
     }
 
     fn take(&mut self, event: &TraceEvent, made: &mut Move<'_>) {
@@ -136,8 +150,9 @@ impl Observer {
             }
         }
 
-        if made.driver.world().simulation().is_some() {
-            self.take_request(event);
+        // Only ZooKeeper's simulated clients report what they send. Under load, no proposal is followed.
+        if made.driver.world().simulation().is_some() && !has_load(made.driver.world()) {
+            self.take_request(event, made);
         }
 
         match event {
@@ -217,25 +232,25 @@ impl Observer {
         Some(self.forwarded.remove(index).1)
     }
 
-    fn propose(&mut self, leader: ServerId, zxid: Zxid, made: &Move<'_>) {
+    fn propose(&mut self, leader: ServerId, zxid: Zxid, made: &mut Move<'_>) {
         // A run of real servers can begin long after their election.
         if !leads(&self.leaders, leader) {
             self.leaders.push((leader, zxid.epoch()));
         }
 
         let Some(transaction) = made.transaction(leader, zxid) else { return };
+        if transaction.is_refusal()
+            && let Some(client) = made.author(leader, |request| needs_leader(Operation::of(request)))
+        {
+            made.outcomes.extend(self.requests.propose(client, &transaction));
+        }
         if !changes_znodes(&transaction) {
-            if let Some(client) = made.client {
-                self.requests.propose(client, &transaction);
-            }
             return;
         }
 
         let successor = self.latest.filter(|(_, epoch)| *epoch > zxid.epoch()).map(|(successor, _)| successor);
         let client = made.author(leader, |request| authors::leads_to(request, &transaction));
-        if let Some(client) = client {
-            self.requests.propose(client, &transaction);
-        }
+        made.outcomes.extend(client.and_then(|client| self.requests.propose(client, &transaction)));
         let is_awaited = client.is_some_and(|client| authors::awaits(made.view(), client, &transaction));
         self.writes.propose(Write { zxid, transaction: Rc::new(transaction), client }, leader, successor, is_awaited);
     }
@@ -319,6 +334,10 @@ impl Move<'_> {
 
     fn server(&self, id: ServerId) -> Option<&ServerView> {
         self.view().servers.iter().find(|server| server.id == id)
+    }
+
+    fn has_ended(&self, client: ClientId) -> bool {
+        self.view().clients.iter().any(|known| known.id == client && known.ended)
     }
 
     /// The client whose request a server passes on or proposes in this move.

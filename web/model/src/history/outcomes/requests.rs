@@ -1,68 +1,149 @@
-//! Follows each write from its client to a leader. One that never gets there has no zxid, and is in no log.
+//! Follows each request from the command that makes it until it ends. A write that a leader proposes gets its outcome
+//! from its log entry. Every other request gets it here.
 
-use super::OutcomeKind;
 use super::authors::leads_to;
+use super::{Hindrance, OutcomeKind};
+use std::sync::Arc;
+use zebu_core::client::command_line;
 use zebu_core::error::ZkError;
 use zebu_core::sim::command::ClientId;
 use zebu_core::typed::message::{ClientRequest, ClientResponse, Operation, Transaction};
 
-/// The writes that clients have asked for, and that no leader has proposed.
+/// Oldest first.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Requests(Vec<Unproposed>);
+pub(super) struct Requests(Vec<OpenRequest>);
 
 #[derive(Clone, Debug, PartialEq)]
-struct Unproposed {
+struct OpenRequest {
     client: ClientId,
     request: ClientRequest,
-    /// Its client has stopped waiting for the answer.
-    is_abandoned: bool,
+    stage: Stage,
+    /// Reads and refusals are a recipe's routine, so only its writes that reach no leader are news.
+    is_of_recipe: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    /// Its client has no connection.
+    Unsent,
+    Sent,
+    /// Its client has stopped waiting, but a message may still bring it to a leader.
+    Abandoned,
+    Proposed,
+    /// A leader has refused it, and its client doesn't know that yet.
+    Refused,
 }
 
 impl Requests {
-    pub fn ask(&mut self, client: ClientId, request: &ClientRequest) {
-        if matches!(request.operation(), Some(Operation::Create | Operation::Set | Operation::Delete)) {
-            self.0.push(Unproposed { client, request: request.clone(), is_abandoned: false });
+    /// Somebody tells a client to make a request.
+    pub fn make(&mut self, client: ClientId, line: &str) {
+        // The simulator has refused a line that is no request.
+        if let Ok(request) = command_line::parse(line) {
+            let request = ClientRequest::new(line.trim(), request);
+            self.0.push(OpenRequest { client, request, stage: Stage::Unsent, is_of_recipe: false });
         }
     }
 
-    /// A leader proposes a transaction for this client, or refuses its oldest request.
-    pub fn propose(&mut self, client: ClientId, transaction: &Transaction) {
-        let is_cause = |open: &Unproposed| {
-            let fits = open.request.parsed.as_deref().is_some_and(|request| leads_to(request, transaction));
-            open.client == client && (fits || transaction.is_refusal())
+    pub fn send(&mut self, client: ClientId, request: &ClientRequest) {
+        if let Some(index) = self.find(client, Stage::Unsent, |open| open == request) {
+            self.0[index].stage = Stage::Sent;
+        } else if is_write(request) {
+            self.0.push(OpenRequest { client, request: request.clone(), stage: Stage::Sent, is_of_recipe: true });
+        }
+    }
+
+    /// A leader proposes a transaction for this client, or refuses its oldest write.
+    pub fn propose(&mut self, client: ClientId, transaction: &Transaction) -> Option<OutcomeKind> {
+        let is_refusal = transaction.is_refusal();
+        let is_cause = |request: &ClientRequest| {
+            let fits = request.parsed.as_deref().is_some_and(|request| leads_to(request, transaction));
+            is_write(request) && (fits || is_refusal)
         };
-        if let Some(index) = self.0.iter().position(is_cause) {
-            self.0.remove(index);
+
+        // A client may have repeated a write that it has given up. Then it is the repetition that arrives.
+        if let Some(index) = self.find(client, Stage::Sent, is_cause) {
+            self.0[index].stage = if is_refusal { Stage::Refused } else { Stage::Proposed };
+            return None;
         }
+        let abandoned = self.0.remove(self.find(client, Stage::Abandoned, is_cause)?);
+        abandoned.not_carried_out(Hindrance::Refusal(None)).filter(|_| is_refusal)
     }
 
-    pub fn answer(&mut self, client: ClientId, request: &ClientRequest, response: &ClientResponse) {
-        let is_awaited = |open: &Unproposed| open.client == client && open.request == *request && !open.is_abandoned;
-        if matches!(response, ClientResponse::NotSent(_)) && !self.0.iter().any(is_awaited) {
-            self.ask(client, request);
+    pub fn answer(
+        &mut self,
+        client: ClientId,
+        request: &ClientRequest,
+        response: &Arc<ClientResponse>,
+    ) -> Option<OutcomeKind> {
+        let index = self.0.iter().position(|open| {
+            open.client == client && open.request == *request && !matches!(open.stage, Stage::Unsent | Stage::Abandoned)
+        })?;
+        if matches!(response.error(), Some(ZkError::ConnectionLoss | ZkError::SessionExpired)) {
+            return self.give_up(index);
         }
 
-        let Some(index) = self.0.iter().position(is_awaited) else { return };
-        match response {
-            ClientResponse::NotSent(_) | ClientResponse::Error(ZkError::ConnectionLoss | ZkError::SessionExpired) => {
-                self.0[index].is_abandoned = true;
+        let open = self.0.remove(index);
+        if !is_write(request) {
+            return Some(OutcomeKind::Answered { client, request: open.request, response: response.clone() });
+        }
+        open.not_carried_out(Hindrance::Refusal(Some(response.error().or(response.rollback())?)))
+    }
+
+    /// The session of a client is over, or the client is stopped. It sends nothing more, and gets no answers.
+    pub fn end(&mut self, client: ClientId) -> Vec<OutcomeKind> {
+        let mut outcomes = Vec::new();
+        while let Some(index) = self.0.iter().position(|open| open.client == client && open.stage != Stage::Abandoned) {
+            outcomes.extend(self.give_up(index));
+        }
+        outcomes
+    }
+
+    fn give_up(&mut self, index: usize) -> Option<OutcomeKind> {
+        let open = &mut self.0[index];
+        let why = match open.stage {
+            Stage::Sent | Stage::Abandoned if is_write(&open.request) => {
+                open.stage = Stage::Abandoned;
+                return None;
             }
-            _ => _ = self.0.remove(index),
-        }
+            Stage::Sent | Stage::Abandoned => Some(Hindrance::NoAnswer),
+            Stage::Unsent => Some(Hindrance::NotSent),
+            Stage::Refused => Some(Hindrance::Refusal(None)),
+            Stage::Proposed => None,
+        };
+        self.0.remove(index).not_carried_out(why?)
     }
 
-    /// A client that is stopped gets no answers.
-    pub fn forget(&mut self, client: ClientId) {
-        self.0.retain(|open| open.client != client);
+    pub fn has_unsent(&self, client: ClientId) -> bool {
+        self.find(client, Stage::Unsent, |_| true).is_some()
     }
 
     pub fn has_abandoned(&self) -> bool {
-        self.0.iter().any(|open| open.is_abandoned)
+        self.0.iter().any(|open| open.stage == Stage::Abandoned)
     }
 
     /// The abandoned writes that no message can bring to a leader any more.
-    pub fn take_lost(&mut self, has_message: impl Fn(ClientId) -> bool) -> Vec<OutcomeKind> {
-        let lost = self.0.extract_if(.., |open| open.is_abandoned && !has_message(open.client));
-        lost.map(|open| OutcomeKind::Lost { client: open.client, request: open.request }).collect()
+    pub fn take_unheard(&mut self, has_message: impl Fn(ClientId) -> bool) -> Vec<OutcomeKind> {
+        let unheard = self.0.extract_if(.., |open| open.stage == Stage::Abandoned && !has_message(open.client));
+        unheard.filter_map(|open| open.not_carried_out(Hindrance::NoLeader)).collect()
     }
+
+    fn find(&self, client: ClientId, stage: Stage, fits: impl Fn(&ClientRequest) -> bool) -> Option<usize> {
+        self.0.iter().position(|open| open.client == client && open.stage == stage && fits(&open.request))
+    }
+}
+
+impl OpenRequest {
+    fn not_carried_out(self, why: Hindrance) -> Option<OutcomeKind> {
+        let is_news = !self.is_of_recipe || why == Hindrance::NoLeader;
+        is_news.then_some(OutcomeKind::NotCarriedOut { client: self.client, request: self.request, why })
+    }
+}
+
+fn is_write(request: &ClientRequest) -> bool {
+    request.operation().is_some_and(needs_leader)
+}
+
+pub(super) fn needs_leader(operation: Operation) -> bool {
+    use Operation::{Create, Delete, Multi, Reconfig, Set, SetAcl};
+    matches!(operation, Create | Set | Delete | SetAcl | Multi | Reconfig)
 }

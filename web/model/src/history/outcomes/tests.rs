@@ -73,7 +73,8 @@ fn words(kind: &OutcomeKind) -> String {
         OutcomeKind::Committed { .. } => format!("{write} is committed"),
         OutcomeKind::Waits { .. } => format!("{write} waits"),
         OutcomeKind::Discarded { holders, .. } => format!("{write} is discarded by {}", ids(holders)),
-        OutcomeKind::Lost { client, request } => format!("{client}'s {} is lost", request.line),
+        OutcomeKind::NotCarriedOut { client, request, why } => format!("{client}'s {}: {why:?}", request.line),
+        OutcomeKind::Answered { client, request, .. } => format!("{client}'s {} is answered", request.line),
         OutcomeKind::Survived { .. } => format!("{write} survives"),
         OutcomeKind::Elected { leader, .. } => format!("{leader} leads"),
         OutcomeKind::GaveUp { leader, .. } => format!("{leader} gives up"),
@@ -143,7 +144,7 @@ fn the_session_of_a_stopped_client_expires_and_its_watcher_hears_of_it() {
     story.after_seconds(1);
     story.ask(B, "get -w /lock");
     story.give(Command::KillClient { client: A });
-    assert_eq!(story.after_seconds(10), [r#"A expires ["/lock"]"#, "B hears of /lock"]);
+    assert_eq!(story.after_seconds(10), ["B's get -w /lock is answered", r#"A expires ["/lock"]"#, "B hears of /lock"]);
 }
 
 #[test]
@@ -156,7 +157,10 @@ fn a_write_that_waits_behind_a_read_has_its_client() {
         for line in ["set /x 20", "get /x", "set /x 30"] {
             story.ask(A, line);
         }
-        assert_eq!(story.after_seconds(1), ["A's /x=20 is committed", "A's /x=30 is committed"]);
+        assert_eq!(
+            story.after_seconds(1),
+            ["A's /x=20 is committed", "A's get /x is answered", "A's /x=30 is committed"]
+        );
     }
 }
 
@@ -238,14 +242,55 @@ fn another_branch_forgets_what_has_not_happened_on_it() {
 }
 
 #[test]
-fn a_write_that_never_reaches_a_leader_is_lost() {
+fn a_write_that_never_reaches_a_leader_is_not_carried_out() {
     let mut story = Story::new();
     story.stop(5);
     story.ask(B, "set /x 20");
-    assert_eq!(story.after_seconds(5), ["B's set /x 20 is lost", "4 leads"]);
+    assert_eq!(story.after_seconds(5), ["B's set /x 20: NoLeader", "4 leads"]);
 
     let mut story = Story::new();
     story.give(Command::Partition { groups: vec![[2, 3, 4, 5].map(ServerId).into(), vec![ServerId(1)]] });
     story.ask(B, "set /x 30");
-    assert_eq!(story.after_seconds(5), ["1 are no majority", "B's set /x 30 is lost"]);
+    assert_eq!(story.after_seconds(5), ["1 are no majority", "B's set /x 30: NoLeader"]);
+}
+
+#[test]
+fn a_request_that_waits_for_a_connection_ends_with_its_session_or_its_client() {
+    for is_stopped in [false, true] {
+        let mut story = Story::new();
+        story.give(Command::Partition { groups: vec![[1, 2, 3].map(ServerId).into(), [4, 5].map(ServerId).into()] });
+        story.after_seconds(15);
+        story.ask(A, "set /x 20");
+        story.ask(A, "get /x");
+        assert_eq!(story.after_seconds(1), [""; 0]);
+
+        story.give(if is_stopped { Command::KillClient { client: A } } else { Command::HealAll });
+        let mut told = story.after_seconds(20);
+        told.retain(|outcome| outcome.starts_with("A's"));
+        assert_eq!(told, ["A's set /x 20: NotSent", "A's get /x: NotSent"]);
+    }
+}
+
+#[test]
+fn a_refused_write_and_a_read_without_an_answer_are_not_carried_out() {
+    let mut story = Story::new();
+    story.ask(A, "create /a/b 1");
+    assert_eq!(story.after_seconds(1), ["A's create /a/b 1: Refusal(Some(NoNode))"]);
+
+    story.ask(B, "get /x");
+    story.stop(1);
+    assert_eq!(story.after_seconds(1), ["B's get /x: NoAnswer"]);
+}
+
+#[test]
+fn two_equal_writes_have_an_outcome_each() {
+    let mut story = Story::new();
+    story.ask(B, "set /x 20");
+    story.until_logged_by(5, "/x=20");
+    story.give(Command::Partition { groups: vec![[2, 3, 4, 5].map(ServerId).into(), vec![ServerId(1)]] });
+    story.ask(B, "set /x 20");
+
+    let mut told = story.after_seconds(5);
+    told.retain(|outcome| outcome.starts_with("B's"));
+    assert_eq!(told, ["B's /x=20 is committed", "B's set /x 20: NoLeader"]);
 }

@@ -1,4 +1,4 @@
-//! Follows each write from its proposal until it is answered, has survived its leader, or is discarded.
+//! Follows each write from its proposal until it is committed and answered, or is discarded.
 
 use super::network::Network;
 use super::{OutcomeKind, Write};
@@ -23,7 +23,8 @@ struct OpenWrite {
     /// The servers whose logs have had it, and those that had it at the last look.
     past_holders: Vec<ServerId>,
     holders: Vec<ServerId>,
-    was_committed: bool,
+    /// Its client was told that it is done. For an entry that was only found, a commit has to stand for that.
+    is_confirmed: bool,
     /// Whether a client waits for the answer.
     is_awaited: bool,
 }
@@ -94,7 +95,6 @@ impl OpenWrites {
         let open = &mut self.0[index];
         let Stage::Proposed { leader, acks, .. } = open.stage.clone() else { return None };
         open.stage = Stage::Committed { leader };
-        open.was_committed = true;
 
         let write = open.write.clone();
         if !open.is_awaited && open.doomed_by.is_none() {
@@ -105,7 +105,10 @@ impl OpenWrites {
 
     /// A client has the answer to the write with this zxid.
     pub fn answer(&mut self, zxid: Zxid) {
-        self.0.retain(|open| open.safely_committed_by().is_none() || open.write.zxid != zxid);
+        self.0.retain_mut(|open| {
+            open.is_confirmed |= open.write.zxid == zxid && matches!(open.stage, Stage::Committed { .. });
+            !open.is_confirmed || open.safely_committed_by().is_none()
+        });
     }
 
     /// A client stops waiting. What a working leader has committed for it has no further outcome.
@@ -155,7 +158,8 @@ impl OpenWrites {
                 return true;
             }
 
-            if open.stage != Stage::Found {
+            // A commit has been told already.
+            if matches!(open.stage, Stage::Proposed { .. }) {
                 outcomes.push(OutcomeKind::Survived { write: open.write.clone(), leader: leader.id });
             }
             false
@@ -178,7 +182,7 @@ impl OpenWrites {
                     write: open.write.clone(),
                     leader,
                     holders: open.past_holders.clone(),
-                    was_committed: open.was_committed,
+                    is_lost: open.is_confirmed,
                 });
             }
         }
@@ -196,7 +200,7 @@ impl OpenWrite {
             doomed_by: None,
             past_holders: Vec::new(),
             holders: Vec::new(),
-            was_committed: false,
+            is_confirmed: false,
             is_awaited: false,
         }
     }
@@ -211,7 +215,7 @@ impl OpenWrite {
         self.holders.clear();
         for server in &view.servers {
             let Some(cell) = server.log.iter().rfind(|cell| cell.zxid == self.write.zxid) else { continue };
-            self.was_committed |= cell.committed && self.stage == Stage::Found;
+            self.is_confirmed |= cell.committed && self.stage == Stage::Found;
             self.holders.push(server.id);
 
             if let Err(index) = self.past_holders.binary_search(&server.id) {

@@ -48,6 +48,9 @@ pub enum Detail {
     /// Each step of a write or an election.
     #[default]
     Steps,
+    /// The same, and each action and its outcome have their sentence, however long that takes. The lessons of the course
+    /// are timed instead, and some of them make dozens of requests.
+    Actions,
     /// Only faults and their outcomes. The first screen writes all the time, so its commits are no news.
     Outcomes,
 }
@@ -101,10 +104,10 @@ pub fn caption(t: &Texts, wave: &Wave, need: usize) -> Caption {
     caption
 }
 
-/// One line for some outcomes of a wave.
+/// One line for some outcomes of a wave. If they are many, it counts all that the wave has.
 pub fn sentences(t: &Texts, wave: &Wave, outcomes: &[OutcomeKind], need: usize) -> String {
     if outcomes.len() > MAX_FURTHER_OUTCOMES {
-        return Summary::of(outcomes).line(t);
+        return Summary::of(&wave.outcomes).line(t);
     }
     outcomes.iter().map(|outcome| of_outcome(t, wave, outcome, need).text).collect::<Vec<_>>().join(" ")
 }
@@ -112,7 +115,12 @@ pub fn sentences(t: &Texts, wave: &Wave, outcomes: &[OutcomeKind], need: usize) 
 /// In a partition, each side has its own leader, followers and votes.
 fn names_side(wave: &Wave) -> bool {
     let is_about_roles = match wave.outcomes.first() {
-        Some(OutcomeKind::NoMajority { .. } | OutcomeKind::Lost { .. } | OutcomeKind::WatchFired { .. }) => false,
+        Some(
+            OutcomeKind::NoMajority { .. }
+            | OutcomeKind::NotCarriedOut { .. }
+            | OutcomeKind::Answered { .. }
+            | OutcomeKind::WatchFired { .. },
+        ) => false,
         Some(_) => true,
         None => is_step(wave),
     };

@@ -1,16 +1,18 @@
 //! The sentence of each outcome. It has the reason in short, and the second line says what follows from it.
 
-use crate::history::outcomes::{OutcomeKind, Write};
+use crate::history::outcomes::{Hindrance, OutcomeKind, Write};
 use crate::texts::paths::short_path;
 use crate::texts::{Caption, Key, Texts, captions, messages, responses};
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
-use zebu_core::typed::message::Transaction;
+use zebu_core::sim::command::ClientId;
+use zebu_core::typed::message::{ClientRequest, Transaction};
 use zebu_core::typed::trace::TraceEvent;
 
 /// `need` is the size of a quorum, and `is_split` tells whether servers run on more than one side.
 pub fn caption(t: &Texts, outcome: &OutcomeKind, need: usize, is_split: bool) -> Caption {
     let of_event = |event| captions::caption(t, &event, need).unwrap_or_default();
+    let of_write = |text, write, why| Caption { text: t.fill(text, &[("write", &name(t, write))]), why: t.t(why) };
 
     match outcome {
         OutcomeKind::Committed { write, acks, .. } => commit(t, &content(t, &write.transaction), acks.len() >= need),
@@ -18,17 +20,13 @@ pub fn caption(t: &Texts, outcome: &OutcomeKind, need: usize, is_split: bool) ->
             text: t.fill(Key::OutcomeWaits, &[("write", &name(t, write)), ("n", &acks.len())]),
             why: t.fill(Key::OutcomeWaitsWhy, &[("need", &need)]),
         },
-        OutcomeKind::Discarded { write, was_committed, .. } => Caption {
-            text: t.fill(Key::OutcomeDiscarded, &[("write", &name(t, write))]),
-            why: t.t(if *was_committed { Key::OutcomeDiscardedCommitted } else { Key::OutcomeDiscardedWhy }),
-        },
-        OutcomeKind::Lost { client, request } => Caption {
-            text: t.fill(Key::OutcomeLost, &[("c", client), ("line", &responses::request(t, request))]),
-            why: t.t(Key::OutcomeLostWhy),
-        },
-        OutcomeKind::Survived { write, .. } => {
-            let key = if write.client.is_some() { Key::OutcomeSurvived } else { Key::OutcomeSurvivedNoClient };
-            Caption { text: t.fill(key, &[("write", &name(t, write))]), why: String::new() }
+        OutcomeKind::Discarded { write, is_lost: true, .. } => of_write(Key::OutcomeLost, write, Key::OutcomeLostWhy),
+        OutcomeKind::Discarded { write, .. } => of_write(Key::OutcomeDiscarded, write, Key::OutcomeDiscardedWhy),
+        OutcomeKind::Survived { write, .. } => of_write(Key::OutcomeSurvived, write, Key::OutcomeSurvivedWhy),
+        OutcomeKind::NotCarriedOut { client, request, why } => not_carried_out(t, *client, request, *why),
+        OutcomeKind::Answered { client, request, response } => {
+            let (client, request, response) = (*client, request.clone(), response.clone());
+            of_event(TraceEvent::Answered { client, request, error: response.error(), response, zxid: None })
         }
 
         OutcomeKind::Elected { leader, epoch, by } => {
@@ -68,6 +66,22 @@ pub fn caption(t: &Texts, outcome: &OutcomeKind, need: usize, is_split: bool) ->
     }
 }
 
+fn not_carried_out(t: &Texts, client: ClientId, request: &ClientRequest, hindrance: Hindrance) -> Caption {
+    let (reason, why) = match hindrance {
+        Hindrance::NotSent => (t.t(Key::HindranceNotSent), Key::HindranceNotSentWhy),
+        Hindrance::NoLeader => (t.t(Key::HindranceNoLeader), Key::HindranceNoLeaderWhy),
+        Hindrance::NoAnswer => (t.t(Key::HindranceNoAnswer), Key::HindranceNoAnswerWhy),
+        Hindrance::Refusal(None) => (t.t(Key::HindranceRefusal), Key::HindranceRefusalUnknownWhy),
+        Hindrance::Refusal(Some(error)) => (responses::refusal(t, request, error), Key::HindranceRefusalWhy),
+    };
+
+    let line = responses::short_request(t, request);
+    Caption {
+        text: t.fill(Key::OutcomeNotCarriedOut, &[("c", &client), ("line", &line), ("reason", &reason)]),
+        why: t.fill(why, &[("c", &client)]),
+    }
+}
+
 /// With groups and weights, the number of ACKs doesn't tell whether they are enough.
 pub(super) fn commit(t: &Texts, write: &str, has_enough_acks: bool) -> Caption {
     let (text, why) = if has_enough_acks || t.is_weighted {
@@ -94,16 +108,18 @@ fn no_majority(t: &Texts, servers: &[ServerId], voters: usize, is_split: bool) -
 pub fn reminder(t: &Texts, outcome: &OutcomeKind) -> Option<String> {
     Some(match outcome {
         OutcomeKind::Committed { write, .. } => t.fill(Key::ReminderCommitted, &[("write", &name(t, write))]),
+        OutcomeKind::Discarded { write, is_lost: true, .. } => t.fill(Key::ReminderLost, &[("write", &name(t, write))]),
         OutcomeKind::Discarded { write, .. } => t.fill(Key::ReminderDiscarded, &[("write", &name(t, write))]),
         OutcomeKind::Survived { write, .. } => t.fill(Key::ReminderSurvived, &[("write", &name(t, write))]),
-        OutcomeKind::Lost { client, request } => {
-            t.fill(Key::ReminderLost, &[("c", client), ("line", &responses::request(t, request))])
+        OutcomeKind::NotCarriedOut { client, request, .. } => {
+            t.fill(Key::ReminderNotCarriedOut, &[("c", client), ("line", &responses::short_request(t, request))])
         }
         OutcomeKind::WatchFired { client, path, .. } => {
             t.fill(Key::ReminderWatch, &[("c", client), ("path", &short_path(path))])
         }
         OutcomeKind::SessionExpired { client, .. } => t.fill(Key::ReminderSession, &[("c", &(*client)?)]),
         OutcomeKind::Waits { .. }
+        | OutcomeKind::Answered { .. }
         | OutcomeKind::Elected { .. }
         | OutcomeKind::GaveUp { .. }
         | OutcomeKind::NoMajority { .. }

@@ -36,6 +36,9 @@ const MIN_FREE_MOVES: usize = 64;
 const ENOUGH_FREE_MOVES: usize = 1_000;
 const MAX_FREE_MOVES: usize = 6_000;
 
+/// The most seconds for which a passage plays without a headline.
+const MAX_BLANK_SECONDS: f64 = 0.5;
+
 /// The most moves of a look at a passage.
 const MAX_MOVES: usize = 20_000;
 
@@ -57,6 +60,8 @@ struct Coming {
     wave: Wave,
     /// It gets no sentence of its own.
     is_minor: bool,
+    /// It is what a person did, or what became of it. So it never passes in fast forward.
+    is_personal: bool,
     /// What the servers are busy with during a minor wave, and the seconds to read that.
     standing: Option<(Discriminant<Standing>, f64)>,
 }
@@ -76,6 +81,8 @@ pub(super) struct Preview {
     limit: Option<f64>,
     /// The headline that is shown already.
     first: Part,
+    /// The seconds to read the situation, if a passage has to begin with that.
+    opening: f64,
     /// Up to this time it looks for what a fault leads to.
     aftermath: Instant,
     /// The last fault or repair was one of links.
@@ -109,6 +116,7 @@ impl Preview {
             start,
             limit: if driver.outcome().is_none() { driver.scenario().map(pace::limit) } else { None },
             first: first_part(timeline, texts, start),
+            opening: if start.told == Told::Nothing { seconds_for_situation(timeline, texts) } else { 0.0 },
             aftermath: last_change.map_or(Instant::ZERO, |at| at + patience),
             is_about_links: intervention.is_some_and(changes_sides),
             is_about_recipe: recent()
@@ -127,7 +135,29 @@ impl Preview {
         }
 
         self.ways.push(Way::to(self.ahead.driver().world(), self.time(), false));
-        Some(Pace::new(self.from, self.best_ways(texts)))
+        Some(Pace::new(self.from, self.ways_without_blank(texts)))
+    }
+
+    /// A passage has no headline before its first wave. If that has to be waited for, it states the situation meanwhile.
+    /// Otherwise it gets there quickly.
+    fn ways_without_blank(&mut self, texts: &Texts) -> Vec<Way> {
+        let mut ways = self.best_ways(texts);
+        let count = ways.partition_point(|way| way.told == Told::Nothing);
+        let blank = &mut ways[..count];
+        let seconds = seconds_of(blank);
+        if seconds <= MAX_BLANK_SECONDS {
+            return ways;
+        }
+
+        if self.waves.is_empty() || blank.iter().any(|way| way.wait.is_some()) {
+            self.first = Part { told: Told::Situation, hold: self.opening, ..self.first };
+            return self.best_ways(texts);
+        }
+        for way in blank {
+            way.still *= MAX_BLANK_SECONDS / seconds;
+            way.seconds *= MAX_BLANK_SECONDS / seconds;
+        }
+        ways
     }
 
     /// The picture has stood still for so many seconds, because the look ahead takes more than a frame.
@@ -177,9 +207,12 @@ impl Preview {
             self.is_about_recipe = self.asker != Some(client) && runs_recipe(driver, client);
         }
 
+        // A recipe has dozens of commits and notifications for what is one action to its user.
+        let is_result = wave.has_turning_point() || (!self.is_about_recipe && !wave.outcomes.is_empty());
+        let is_personal = self.start.detail == Detail::Actions && (wave.is_action || is_result);
         let is_minor = self.is_minor(&wave);
         let standing = if is_minor { self.standing_after(&wave, texts) } else { None };
-        self.waves.push(Coming { start: self.ways.len(), wave, is_minor, standing });
+        self.waves.push(Coming { start: self.ways.len(), wave, is_minor, is_personal, standing });
     }
 
     fn is_minor(&self, wave: &Wave) -> bool {
@@ -236,7 +269,10 @@ impl Preview {
             None => seconds_of(&ways[..self.waves.last().map_or(0, |last| last.start)]) <= MAX_FREE_SECONDS,
         };
 
-        let mut fits = ranking.len().min(1);
+        let mut fits = ranking
+            .iter()
+            .rposition(|index| self.waves[*index].is_personal)
+            .map_or(ranking.len().min(1), |last| last + 1);
         let mut too_many = ranking.len() + 1;
         while fits + 1 < too_many {
             let middle = usize::midpoint(fits, too_many);
@@ -249,7 +285,8 @@ impl Preview {
         ways(fits)
     }
 
-    /// The indices of the waves: first the one that decides a passage or ends a free stretch, then the others by weight.
+    /// The indices of the waves: first the one that decides a passage or ends a free stretch, then the personal ones,
+    /// then the others by weight.
     fn ranking(&self) -> Vec<usize> {
         let weight = |index: &usize| self.waves[*index].wave.weight();
         let all = (0..self.waves.len()).filter(|index| !self.waves[*index].is_minor);
@@ -260,7 +297,9 @@ impl Preview {
         let decisive = if self.limit.is_some() { all.clone().max_by_key(rank) } else { all.clone().next_back() };
 
         let mut ranking: Vec<usize> = all.collect();
-        order::sort_by_key(&mut ranking, |index| (Some(*index) != decisive, Reverse(weight(index))));
+        order::sort_by_key(&mut ranking, |index| {
+            (Some(*index) != decisive, !self.waves[*index].is_personal, Reverse(weight(index)))
+        });
         ranking
     }
 
@@ -268,7 +307,13 @@ impl Preview {
     fn parts(&self, chosen: &[usize], texts: &Texts) -> Vec<Part> {
         let mut parts = vec![self.first];
         let mut told_standing = None;
-        let is_hurried = |index: usize| !self.waves[index].is_minor && !chosen.contains(&index);
+        // Between a person's actions, the steps that there is no time for pass under the sentence of their cause.
+        let has_actions = self.waves.iter().any(|coming| coming.is_personal && coming.wave.is_action);
+        let is_quiet = |index: usize| {
+            let Coming { wave, is_minor, .. } = &self.waves[index];
+            *is_minor || (has_actions && wave.outcomes.is_empty() && !chosen.contains(&index))
+        };
+        let is_hurried = |index: usize| !is_quiet(index) && !chosen.contains(&index);
         let waves: Vec<(usize, &Coming)> = self.waves.iter().enumerate().collect();
 
         for together in waves.chunk_by(|(a, _), (b, _)| is_hurried(*a) && is_hurried(*b)) {
@@ -287,7 +332,7 @@ impl Preview {
                 let summary =
                     together.iter().fold(Summary::default(), |summary, (_, coming)| summary.with(&coming.wave));
                 Part::new(Told::FastForward(summary), reading([summary.fast_forward(texts).as_str()]))
-            } else if !first.is_minor {
+            } else if !is_quiet(index) {
                 let is_decisive = self.limit.is_some() && chosen.first() == Some(&index);
                 part_of_wave(texts, &first.wave, if is_decisive { Told::Explained } else { Told::Wave })
             } else if let Some((standing, seconds)) = news {
@@ -331,6 +376,13 @@ fn first_part(timeline: &Timeline, texts: &Texts, start: Start) -> Part {
     let last_wave = headline::told_waves(timeline, texts).next().filter(|_| start.told != Told::Nothing);
     part.last_wave_at = last_wave.map_or(start.head, |wave| wave.at.0 as f64);
     part
+}
+
+fn seconds_for_situation(timeline: &Timeline, texts: &Texts) -> f64 {
+    let (world, mirror) = (timeline.world(), timeline.driver().mirror());
+    let view = world.view_with(Vec::new(), &mut TransactionCache::default());
+    let caption = Situation::of(world, &view, mirror).map(|situation| situation_captions::caption(texts, &situation));
+    caption.map_or(timing::MAX_HOLD_SECONDS, |caption| reading([caption.text.as_str()]))
 }
 
 fn part_of_wave(texts: &Texts, wave: &Wave, told: Told) -> Part {

@@ -5,6 +5,7 @@ use crate::history::playback::outcome_captions::{content, name, on_side, side_na
 use crate::history::situation::{Situation, Standing};
 use crate::islands::is_established;
 use crate::texts::{Caption, Key, Texts, capital, responses};
+use crate::world::World;
 use zebu_core::id::ServerId;
 use zebu_core::recipe::{Kind, State};
 use zebu_core::typed::view::{LogCell, ServerView, WorldView};
@@ -82,6 +83,15 @@ pub fn lock(t: &Texts, view: &WorldView) -> Option<String> {
     Some(t.fill(key, &[("c", &holder), ("n", &waiting)]))
 }
 
+/// The line about what a change of leader has kept. The simulator checks that after every event.
+pub fn nothing_is_lost(t: &Texts, world: &dyn World, outcomes: &[Outcome]) -> Option<String> {
+    let mut kinds = outcomes.iter().map(|outcome| &outcome.kind);
+    let elections = kinds.clone().filter(|kind| matches!(kind, OutcomeKind::Elected { .. })).take(2).count();
+    let is_checked = world.simulation().is_some() && world.violated().is_none();
+    let is_whole = is_checked && !kinds.any(|kind| matches!(kind, OutcomeKind::Discarded { is_lost: true, .. }));
+    (elections > 1 && is_whole).then(|| t.t(Key::SituationNothingLost))
+}
+
 fn sentence(text: String) -> Caption {
     Caption { text, why: String::new() }
 }
@@ -102,8 +112,12 @@ pub fn open_question(t: &Texts, view: &WorldView, outcomes: &[Outcome]) -> Optio
     }
 
     let mut stranded = view.clients.iter().filter(|client| !client.connected && !client.ended);
-    let (client, request) = stranded.find_map(|client| Some((client.id, client.waiting.as_ref()?)))?;
-    Some(t.fill(Key::SituationUnsent, &[("c", &client), ("line", &responses::request(t, request))]))
+    let (client, request) = stranded.find_map(|client| Some((client, client.waiting.as_ref()?)))?;
+    let has_expired = outcomes.iter().rev().take(LOOK_BACK).any(
+        |outcome| matches!(outcome.kind, OutcomeKind::SessionExpired { session, .. } if Some(session) == client.session),
+    );
+    let key = if has_expired { Key::SituationUnsentExpired } else { Key::SituationUnsent };
+    Some(t.fill(key, &[("c", &client.id), ("line", &responses::request(t, request))]))
 }
 
 /// A write of an earlier epoch that the leader lacks, and that some logs still have.

@@ -6,15 +6,15 @@ use crate::texts::{Key, Texts, capital};
 
 /// What it can name, in this order: the kinds of outcomes, and then the steps that lead to them.
 const TOPICS: [Key; 14] = [
-    Key::SummaryDiscarded,
-    Key::SummarySurvived,
     Key::SummaryLost,
+    Key::SummaryNotCarriedOut,
     Key::SummaryWaits,
     Key::SummarySessionExpired,
     Key::SummaryNoMajority,
     Key::SummaryGaveUp,
     Key::SummaryElected,
     Key::SummaryCommitted,
+    Key::SummaryAnswered,
     Key::SummaryWatchFired,
     Key::SummaryCaughtUp,
     Key::WaveThemeElection,
@@ -88,11 +88,11 @@ impl Summary {
 
 fn topic_of(outcome: &OutcomeKind) -> Key {
     match outcome {
-        OutcomeKind::Committed { .. } => Key::SummaryCommitted,
+        OutcomeKind::Committed { .. } | OutcomeKind::Survived { .. } => Key::SummaryCommitted,
         OutcomeKind::Waits { .. } => Key::SummaryWaits,
-        OutcomeKind::Discarded { .. } => Key::SummaryDiscarded,
-        OutcomeKind::Lost { .. } => Key::SummaryLost,
-        OutcomeKind::Survived { .. } => Key::SummarySurvived,
+        OutcomeKind::Discarded { is_lost: true, .. } => Key::SummaryLost,
+        OutcomeKind::Discarded { .. } | OutcomeKind::NotCarriedOut { .. } => Key::SummaryNotCarriedOut,
+        OutcomeKind::Answered { .. } => Key::SummaryAnswered,
         OutcomeKind::Elected { .. } => Key::SummaryElected,
         OutcomeKind::GaveUp { .. } => Key::SummaryGaveUp,
         OutcomeKind::NoMajority { .. } => Key::SummaryNoMajority,

@@ -2,11 +2,11 @@
 
 use super::LOOK_BACK;
 use super::traffic::requested;
+use super::used_watch;
 use crate::history::outcomes::OutcomeKind;
 use crate::pictures::tree::recipes::is_lock;
 use crate::pictures::{Scene, tree};
 use crate::texts::{Key, Texts, messages, recipes, responses};
-use zebu_core::client::Ending;
 use zebu_core::error::ZkError;
 use zebu_core::id::ServerId;
 use zebu_core::recipe::{Kind, RecipeView, State};
@@ -14,7 +14,7 @@ use zebu_core::sim::command::Command;
 use zebu_core::typed::message::{ClientRequest, ClientResponse, Operation, Transaction};
 use zebu_core::typed::trace::{SessionChange, TraceEvent};
 use zebu_core::typed::view::{ClientView, TranscriptEntry};
-use zebu_core::wire::client::Request;
+use zebu_core::wire::client::{Request, Response};
 use zebu_live::znodes::is_within;
 
 pub(super) struct Label {
@@ -44,6 +44,13 @@ impl Label {
             return Label { request: String::new(), result: t.t(key), class, is_mistaken };
         }
 
+        if let Some(label) = used_watch::label(scene, client).filter(|_| recipe.is_none() && is_idle(client)) {
+            return label;
+        }
+        if let Some(label) = Label::after_session(scene, client) {
+            return label;
+        }
+
         let (result, class) = match reconnected_to_write(scene, client) {
             Some(id) => (t.fill(Key::RequestMoved, &[("id", &id)]), "good-text"),
             None => result(scene, client, recipe),
@@ -55,6 +62,20 @@ impl Label {
             None => request(t, client),
         };
         Label { request, result, class, is_mistaken }
+    }
+
+    /// The end of a session doesn't wipe out what has become of a request that got no answer.
+    fn after_session(scene: &Scene<'_>, client: &ClientView) -> Option<Label> {
+        let last = client.transcript.last().filter(|_| client.ended && client.recipe.is_none())?;
+        let (request, response) = last.request().zip(last.response())?;
+        if !matches!(response, ClientResponse::NotSent(_) | ClientResponse::Error(ZkError::ConnectionLoss)) {
+            return None;
+        }
+
+        let t = scene.texts;
+        let (result, class) = failure(scene, client, request, response);
+        let result = t.fill(Key::RequestAfterSession, &[("result", &result)]);
+        Some(Label { request: responses::short_request(t, request), result, class, is_mistaken: false })
     }
 }
 
@@ -202,14 +223,18 @@ fn failure(
     let sets_watch = matches!(request.parsed.as_deref(), Some(Request::Exists { watch: true, .. }));
     match (response, fate(scene, client, request)) {
         (ClientResponse::Error(ZkError::NoNode), _) if sets_watch => (t.t(Key::RequestAwaitsZnode), "bold-text"),
+        (ClientResponse::Error(ZkError::NoNode), _) if request.is(Operation::Create) => {
+            (t.t(Key::RequestNoParent), "alarm-text")
+        }
+        (ClientResponse::NotSent(_), _)
+        | (ClientResponse::Error(ZkError::ConnectionLoss), Some(Fate::NotCarriedOut)) => {
+            (t.t(Key::RequestNotCarriedOut), "alarm-text")
+        }
         (ClientResponse::Error(ZkError::ConnectionLoss), Some(Fate::Committed)) => {
-            (t.t(Key::RequestLostCommitted), "bold-text")
+            (t.fill(Key::RequestCommittedUnknown, &[("id", &client.id)]), "bold-text")
         }
-        (ClientResponse::Error(ZkError::ConnectionLoss), Some(Fate::Discarded)) => {
-            (t.t(Key::RequestLostDiscarded), "alarm-text")
-        }
-        (ClientResponse::Error(ZkError::ConnectionLoss), Some(Fate::Lost)) => {
-            (t.t(Key::RequestLostUnheard), "alarm-text")
+        (ClientResponse::Error(ZkError::ConnectionLoss), None) => {
+            (t.fill(Key::RequestUnknown, &[("id", &client.id)]), "alarm-text")
         }
         _ => (error(t, response), "alarm-text"),
     }
@@ -218,8 +243,7 @@ fn failure(
 /// What the servers have made of a write. Its client may never learn that.
 enum Fate {
     Committed,
-    Discarded,
-    Lost,
+    NotCarriedOut,
 }
 
 /// The fate of a client's last request, if it is a write and has been decided.
@@ -230,15 +254,15 @@ fn fate(scene: &Scene<'_>, client: &ClientView, request: &ClientRequest) -> Opti
 
     let since = scene.outcomes.iter().rev().take_while(|outcome| outcome.moment >= asked.event);
     since.map(|outcome| &outcome.kind).find_map(|kind| {
-        if matches!(kind, OutcomeKind::Lost { client: who, request: lost } if *who == client.id && lost == request) {
-            return Some(Fate::Lost);
+        if matches!(kind, OutcomeKind::NotCarriedOut { client: who, request: own, .. } if *who == client.id && own == request) {
+            return Some(Fate::NotCarriedOut);
         }
 
         // An earlier write of the client may be decided only now.
         kind.write().filter(|write| write.client == Some(client.id) && is_made_by(&write.transaction, request))?;
         match kind {
             OutcomeKind::Committed { .. } | OutcomeKind::Survived { .. } => Some(Fate::Committed),
-            OutcomeKind::Discarded { .. } => Some(Fate::Discarded),
+            OutcomeKind::Discarded { .. } => Some(Fate::NotCarriedOut),
             _ => None,
         }
     })
@@ -262,6 +286,9 @@ fn answer(t: &Texts, entry: &TranscriptEntry) -> String {
         TranscriptEntry::Request(..) if is_done(entry) => t.t(Key::RequestDone),
         TranscriptEntry::Request(_, Some(response)) => match response.data() {
             Some([]) => t.t(Key::RequestEmpty),
+            _ if matches!(&**response, ClientResponse::Success(Response::Children(names) | Response::Children2(names, _)) if names.is_empty()) => {
+                t.t(Key::RequestNoChildren)
+            }
             _ => responses::value(t, response),
         },
     }
@@ -269,12 +296,11 @@ fn answer(t: &Texts, entry: &TranscriptEntry) -> String {
 
 fn error(t: &Texts, response: &ClientResponse) -> String {
     t.t(match response {
-        ClientResponse::Error(ZkError::ConnectionLoss) => Key::RequestConnectionLost,
         ClientResponse::Error(ZkError::NoNode) => Key::RequestNoZnode,
         ClientResponse::Error(ZkError::NodeExists) => Key::RequestExists,
         ClientResponse::Error(ZkError::NoAuth) => Key::RequestNotPermitted,
         ClientResponse::Error(ZkError::BadVersion) => Key::RequestWrongVersion,
-        ClientResponse::Error(ZkError::SessionExpired) | ClientResponse::NotSent(Ending::Expired) => Key::ClientEnded,
+        ClientResponse::Error(ZkError::SessionExpired) => Key::ClientEnded,
         ClientResponse::LeaderLost => Key::RequestLeaderLost,
         ClientResponse::NoMajority => Key::RequestNoMajority,
         ClientResponse::Aborted(_) => Key::ProtocolStageAborted,

@@ -68,11 +68,11 @@ fn a_write_of_the_minority_waits_gets_no_answer_and_is_discarded() {
     assert_eq!(label(&state, A), "set /price 20|waiting");
 
     step_until(&mut state, |state| state.view().clients[0].waiting.is_none());
-    assert_eq!(label(&state, A), "set /price 20|no answer: result unknown");
+    assert_eq!(label(&state, A), "set /price 20|no answer: unknown to A");
 
     step_until(&mut state, |state| state.view().servers[..3].iter().all(|server| server.serving && server.epoch.0 > 1));
     state.act(Action::Command(Command::HealAll));
-    step_until(&mut state, |state| label(state, A) == "set /price 20|no answer, discarded");
+    step_until(&mut state, |state| label(state, A) == "set /price 20|not carried out");
 
     step_until(&mut state, |state| state.view().clients[0].connected);
     ask(&mut state, A, "set /price 20");
@@ -91,7 +91,7 @@ fn a_write_that_outlives_its_leader_is_committed_without_an_answer() {
 
         state.act(Action::Command(Command::Kill { server: ServerId(5) }));
         wait(&mut state, 4);
-        assert_eq!(label(&state, A), format!("{line}|no answer, but committed"));
+        assert_eq!(label(&state, A), format!("{line}|committed, unknown to A"));
     }
 }
 
@@ -136,7 +136,60 @@ fn the_event_of_a_watch_has_its_words_on_its_whole_way_and_then_at_its_client() 
         }
 
         wait(&mut state, 1);
-        assert_eq!(label(&state, B), "notified|/price changed");
+        assert_eq!(label(&state, B), "/price changed|watch used up");
+    }
+}
+
+#[test]
+fn a_change_after_a_used_watch_is_shown_as_missed() {
+    for (watch, changes, shown) in [
+        ("get -w /price", ["set /price 20", "set /price 30"], "no watch|missed /price=30"),
+        ("get -w /price", ["set /price 20", "set /orders 30"], "/price changed|watch used up"),
+        ("ls -w /workers", ["create /workers/a", "delete /workers/a"], "no watch|missed −/workers/a"),
+        ("ls -w /workers", ["create /workers/a", "set /workers/a 1"], "change in /workers|watch used up"),
+        ("addWatch /", ["set /price 20", "set /price 30"], "notified|/price changed"),
+    ] {
+        let mut state = prepared(LAPTOP);
+        for (client, line) in [(B, watch), (A, changes[0]), (A, changes[1])] {
+            ask(&mut state, client, line);
+            wait(&mut state, 1);
+        }
+        assert_eq!(label(&state, B), shown);
+    }
+}
+
+#[test]
+fn the_end_of_a_session_leaves_the_fate_of_its_last_write() {
+    for seconds_until_write in [0, 15] {
+        let mut state = prepared(LAPTOP);
+        state.act(Action::Partition("4,5 | 1,2,3".into()));
+        wait(&mut state, seconds_until_write);
+        ask(&mut state, A, "set /price 20");
+        wait(&mut state, 15);
+
+        state.act(Action::Command(Command::HealAll));
+        wait(&mut state, 10);
+        assert_eq!(label(&state, A), "set /price 20|not carried out; session ended");
+    }
+}
+
+#[test]
+fn an_answer_is_told_in_words() {
+    for (line, label_words, headline) in [
+        (
+            "create /a/b 1",
+            "its parent is missing",
+            "A's “create /a/b 1” is not carried out: its parent /a does not exist.",
+        ),
+        ("ls /workers", "no children", "Client A is told that /workers has no children."),
+    ] {
+        let mut state = prepared(LAPTOP);
+        ask(&mut state, A, line);
+        step_until(&mut state, |state| state.view().clients[0].waiting.is_none());
+        assert_eq!(
+            (label(&state, A), state.narrator().caption().text),
+            (format!("{line}|{label_words}"), headline.into())
+        );
     }
 }
 
@@ -247,4 +300,13 @@ fn the_end_of_a_session_is_counted_and_stays_in_the_logs() {
     ask(&mut state, A, "set /price 20");
     wait(&mut state, 1);
     assert!(shown(&state).contains("session ends|20"), "{}", shown(&state));
+}
+
+#[test]
+fn a_request_that_has_to_wait_for_a_connection_is_told_when_it_is_made() {
+    let mut state = prepared(LAPTOP);
+    state.act(Action::Command(Command::CutClient { client: B }));
+    wait(&mut state, 10);
+    ask(&mut state, B, "set /price 20");
+    assert_eq!(state.narrator().caption().text, "Client B has no server yet, so its request waits: set /price 20");
 }

@@ -53,6 +53,12 @@ impl Canvas<'_> {
         }
     }
 
+    /// The first screen has no use for that word until there is a second epoch.
+    pub(super) fn shown_epoch_word(&self) -> Option<Key> {
+        let has_second = self.scene.view.servers.iter().any(|server| server.epoch > Epoch(1));
+        self.epoch_word().filter(|_| has_second || !self.scene.is_first_screen)
+    }
+
     /// The followers of an unknown leader tell its epoch.
     fn epoch_of(&self, island: &Island<'_>) -> Option<Epoch> {
         let told = self.scene.mirror.and_then(|mirror| mirror.known_leader());
@@ -159,7 +165,7 @@ impl Canvas<'_> {
     }
 
     fn epoch_name(&self, island: &Island<'_>, room: f64) -> Option<(String, EntryState)> {
-        let (t, key) = (self.scene.texts, self.epoch_word()?);
+        let (t, key) = (self.scene.texts, self.shown_epoch_word()?);
         let known = self.epoch_of(island);
         if known.is_none() && island.leader.is_none() && !self.unknown_voters(island).is_empty() {
             return None;

@@ -38,6 +38,7 @@ mod tallies;
 #[cfg(test)]
 pub(crate) mod tests;
 pub mod traffic;
+mod used_watch;
 mod without_stream;
 #[cfg(test)]
 mod znode_tests;

@@ -35,6 +35,10 @@ impl Canvas<'_> {
         let t = self.scene.texts;
         let Reading { current, owner, ongoing } = self.reading(islands);
 
+        if self.scene.is_first_screen && current.is_none_or(is_last_phase) {
+            return Group::new("phases", "phases");
+        }
+
         let owner_width = owner.as_ref().map_or(0.0, |owner| text::width(owner, 1.0) + OWNER_GAP);
         let mut names: Vec<_> =
             phases_of(self.scene.world.spec().protocol).iter().map(|key| (*key, t.t(*key))).collect();

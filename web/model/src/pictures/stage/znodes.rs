@@ -33,6 +33,7 @@ impl<'a> Canvas<'a> {
         let hidden = names::listed(&server.tree).count().saturating_sub(tree.shown);
         let key = match hidden {
             _ if !self.lists_all_znodes() => Key::StageZnodesSome,
+            0 if self.scene.is_first_screen => Key::StageData,
             0 => Key::StageZnodes,
             _ => Key::StageZnodesMore,
         };

@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 use zebu_core::collections::order;
 
 /// The longest name, and the room around one, in multiples of the type size.
-const MAX_NAME: f64 = 11.0;
+const MAX_NAME: f64 = 15.0;
 pub(super) const NAME_PADDING: f64 = 0.8;
 
 #[derive(Clone, Debug, PartialEq)]

@@ -5,12 +5,14 @@ use crate::history::faults::{Fault, FaultKind};
 use crate::history::landmarks::News;
 use crate::history::outcomes::{OutcomeKind, Write};
 use crate::history::playback::outcome_captions::side_name;
+use crate::pictures::stage::traffic::requested;
 use crate::texts::{Key, Texts, messages};
-use zebu_core::typed::message::Transaction;
+use zebu_core::sim::command::ClientId;
+use zebu_core::typed::message::{ClientRequest, Transaction};
 use zebu_core::typed::view::Place;
 
 /// In multiples of the type size.
-const MAX_WRITE_WIDTH: f64 = 4.5;
+const MAX_WRITE_WIDTH: f64 = 6.0;
 
 /// Whether a moment is good or bad news.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,11 +76,16 @@ fn of_fault(t: &Texts, fault: &Fault) -> (String, Tone) {
 fn of_outcome(t: &Texts, outcome: &OutcomeKind) -> (String, Tone) {
     let of_write = |key, write: &Write| t.fill(key, &[("write", &brief(t, &write.transaction))]);
     match outcome {
-        OutcomeKind::Committed { write, .. } => (of_write(Key::MomentCommitted, write), Tone::Good),
+        OutcomeKind::Committed { write, .. } | OutcomeKind::Survived { write, .. } => {
+            (of_write(Key::MomentCommitted, write), Tone::Good)
+        }
         OutcomeKind::Waits { write, .. } => (of_write(Key::MomentWaits, write), Tone::Plain),
-        OutcomeKind::Discarded { write, .. } => (of_write(Key::MomentDiscarded, write), Tone::Bad),
-        OutcomeKind::Lost { client, .. } => (t.fill(Key::MomentLost, &[("id", client)]), Tone::Bad),
-        OutcomeKind::Survived { write, .. } => (of_write(Key::MomentSurvived, write), Tone::Good),
+        OutcomeKind::Discarded { write, is_lost: true, .. } => (of_write(Key::MomentLost, write), Tone::Bad),
+        OutcomeKind::Discarded { write, .. } => (of_write(Key::MomentNotCarriedOut, write), Tone::Bad),
+        OutcomeKind::NotCarriedOut { client, request, .. } => {
+            (t.fill(Key::MomentNotCarriedOut, &[("write", &brief_request(t, *client, request))]), Tone::Bad)
+        }
+        OutcomeKind::Answered { client, .. } => (t.fill(Key::MomentAnswered, &[("id", client)]), Tone::Plain),
         OutcomeKind::Elected { leader, .. } => (t.fill(Key::MomentLeads, &[("id", leader)]), Tone::Plain),
         OutcomeKind::GaveUp { leader, .. } => (t.fill(Key::MomentGaveUp, &[("id", leader)]), Tone::Plain),
         OutcomeKind::NoMajority { .. } => (t.t(Key::IslandMinority), Tone::Bad),
@@ -88,18 +95,25 @@ fn of_outcome(t: &Texts, outcome: &OutcomeKind) -> (String, Tone) {
     }
 }
 
-/// The value of a write, as its token has it, or else its znode.
+/// A write as the logs name it. Its value alone could be taken for a server or a count.
 fn brief(t: &Texts, transaction: &Transaction) -> String {
-    let words = match transaction {
-        // A digit could be taken for a server.
-        Transaction::Write { value: Some(value), .. } if !matches!(value.as_bytes(), [] | [b'0'..=b'9']) => {
-            value.clone()
-        }
-        _ => messages::brief_transaction(t, transaction),
-    };
+    let mut words = messages::brief_transaction(t, transaction);
+    if let Some((parent, _)) = transaction.path().and_then(|path| path.rsplit_once('/'))
+        && text::width(&words, 1.0) > MAX_WRITE_WIDTH
+    {
+        words = words.replacen(&format!("{parent}/"), "", 1);
+    }
+
     // A short name would say nothing if it lost another part.
-    let room = if words.contains('…') { MAX_WRITE_WIDTH * 1.5 } else { MAX_WRITE_WIDTH };
-    text::fit_ends(words.trim_end_matches('='), room)
+    let room = if words.contains('…') { MAX_WRITE_WIDTH * 1.2 } else { MAX_WRITE_WIDTH };
+    text::fit_ends(&words, room)
+}
+
+fn brief_request(t: &Texts, client: ClientId, request: &ClientRequest) -> String {
+    match request.parsed.as_deref().and_then(requested) {
+        Some(write) => brief(t, &write),
+        None => t.fill(Key::MomentRequest, &[("id", &client)]),
+    }
 }
 
 #[cfg(test)]

@@ -11,7 +11,8 @@ const LAPTOP: f64 = 800.0;
 const PHONE: f64 = 340.0;
 const TYPE: f64 = 12.0;
 
-const STORY: [&str; 6] = ["network split", "20 waits", "3 leads", "30 committed", "repaired", "20 discarded"];
+const STORY: [&str; 6] =
+    ["network split", "/price=20 waits", "3 leads", "/price=30 committed", "repaired", "/price=20 not carried out"];
 
 fn wait(state: &mut State, seconds: u32) {
     state.act(Action::Time(TimeAction::Skip(seconds)));
@@ -53,27 +54,30 @@ fn assert_names_story(state: &State) {
 }
 
 #[test]
-fn a_laptop_names_the_whole_story_of_a_partition_and_a_phone_its_loss() {
+fn a_laptop_names_the_whole_story_of_a_partition_and_a_phone_its_end() {
     let mut state = after_story();
     assert_names_story(&state);
-    assert!(names(&state, PHONE).contains(&"20 discarded".into()));
-    assert_eq!(names(&state, 100.0), ["20 discarded"]);
+    assert!(names(&state, PHONE).contains(&"/price=20 not carried out".into()));
+    assert_eq!(names(&state, 180.0), ["/price=20 not carried out"]);
 
     let tone = |name: &str| state.overview().moments.iter().find(|named| named.name == name).unwrap().tone;
-    assert_eq!(["30 committed", "20 discarded", "repaired"].map(tone), [Tone::Good, Tone::Bad, Tone::Plain]);
+    assert_eq!(
+        ["/price=30 committed", "/price=20 not carried out", "repaired"].map(tone),
+        [Tone::Good, Tone::Bad, Tone::Plain]
+    );
 
     state.act(Action::Language(Lang::Zh));
     let shown = names(&state, LAPTOP).join("|");
-    for name in ["网络分区", "20 等待", "3 号领导", "30 已提交", "链路恢复", "20 被丢弃"] {
+    for name in ["网络分区", "20 等待", "3 号领导", "30 已提交", "链路恢复", "20 未执行"] {
         assert!(shown.contains(name), "{shown}");
     }
 }
 
 #[test]
-fn the_story_is_named_at_the_very_moment_of_its_loss() {
+fn the_story_is_named_at_the_very_moment_of_its_end() {
     let mut state = State::at("#/free");
     play_until_repair(&mut state);
-    while !state.overview().moments.iter().any(|named| named.name == "20 discarded") {
+    while !state.overview().moments.iter().any(|named| named.name == "/price=20 not carried out") {
         state.act(Action::Step);
     }
     assert_names_story(&state);
@@ -103,7 +107,7 @@ fn a_fault_stands_after_the_outcome_at_which_the_run_was_paused() {
     let mut state = State::at("#/free");
     state.act(Action::Partition("5 | 1,2,3,4".into()));
     write(&mut state, 0, 20);
-    while all_names(&state, 0).last().unwrap().0 != "20 waits" {
+    while all_names(&state, 0).last().unwrap().0 != "/price=20 waits" {
         state.act(Action::Step);
     }
 
@@ -130,7 +134,8 @@ fn a_lock_is_named_by_its_holders() {
 #[test]
 fn a_name_leads_to_its_outcome() {
     let mut state = after_story();
-    let moment = state.overview().moments.iter().find(|named| named.name == "20 discarded").unwrap().moment;
+    let moment =
+        state.overview().moments.iter().find(|named| named.name == "/price=20 not carried out").unwrap().moment;
     state.act(Action::Seek(moment));
     assert_eq!(state.scene().outcomes.last().unwrap().moment, state.timeline().moment());
 }

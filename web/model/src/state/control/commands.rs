@@ -98,6 +98,11 @@ impl State {
             attempt.note_move(self.playback.timeline.moment());
         }
 
+        // What was computed ahead lacks this command.
+        if self.time.ahead().is_some() {
+            self.time.stop();
+        }
+
         self.following.forget_thread();
         self.playback.note_intervention(records);
         if !self.playback.player.is_playing() {

@@ -3,6 +3,7 @@
 use crate::action::{Dialog, PuzzleAction};
 use crate::history::run_until::Goal;
 use crate::puzzle::ladder::SolutionStep;
+use crate::route::Settings;
 use crate::state::State;
 use crate::state::lesson::Guide;
 use crate::state::navigation::Onward;
@@ -20,6 +21,18 @@ impl State {
             NextPage::StartPassage => self.start_passage(None),
             NextPage::Leave => self.go_onward(),
         }
+    }
+
+    /// Where a presenter's remote leads back to from the start of a lesson. An embed stays with its subject.
+    pub(super) fn lesson_before(&self) -> Option<&'static str> {
+        let is_at_start = self.passage()?.is_start() && !self.layout.is_embedded;
+        self.navigation.previous_lesson(&self.mode).filter(|_| is_at_start)
+    }
+
+    /// It opens at its end, as the slide before does.
+    pub(super) fn open_lesson_before(&mut self) {
+        let settings = Settings { run_to_end: true, ..Settings::default() };
+        self.begin_named(self.lesson_before().map(String::from), &settings, None, true);
     }
 
     pub(super) fn previous_scenario_step(&mut self) {

@@ -150,7 +150,7 @@ impl State {
 
     /// Whether the run has reached its memory limit and would grow. Then it stops with a notice.
     pub(super) fn stops_at_memory_limit(&mut self) -> bool {
-        let Err(notice) = self.playback.check_memory() else { return false };
+        let Err(notice) = self.playback.check_memory(self.time.ahead()) else { return false };
         self.stop_run();
         self.notify(notice);
         true

@@ -32,9 +32,13 @@ impl State {
     fn carry_out(&mut self, action: Action) -> bool {
         // Without passages, a presenter's remote goes by waves.
         let action = match action {
+            // After the last lesson of a plan, the remote has opened the course. It must not turn pages behind that.
+            Action::Backward if self.location().is_covered() => Action::Open(None),
+            Action::Forward if self.location().is_covered() => return false,
             Action::Forward | Action::NextScenarioStep if self.goes_by_waves() => Action::NextWave,
             Action::Forward if self.after_puzzle().is_none() => Action::NextScenarioStep,
-            Action::PreviousScenarioStep if self.goes_by_waves() => Action::PreviousWave,
+            Action::Backward | Action::PreviousScenarioStep if self.goes_by_waves() => Action::PreviousWave,
+            Action::Backward if self.lesson_before().is_none() => Action::PreviousScenarioStep,
             other => other,
         };
 
@@ -110,7 +114,10 @@ impl State {
             Action::SearchLessons(query) => self.navigation.query = query,
             Action::ForgetAnswers => self.view_options.answers.clear(),
             Action::Scenario(name) => self.choose_scenario(name),
-            Action::Leave => self.begin_free(),
+            Action::Leave => {
+                self.dialog = None;
+                self.begin_free();
+            }
             Action::Puzzle(action) => self.reduce_puzzle(action),
             Action::Forward => self.leave_puzzle(),
             Action::NextScenarioStep if self.playback.is_solved() => self.go_onward(),
@@ -118,6 +125,7 @@ impl State {
             Action::NextScenarioStep => self.next_scenario_step(),
             Action::Continue if self.mode.guide() == Guide::Off => {}
             Action::Continue => self.next_scenario_step(),
+            Action::Backward => self.open_lesson_before(),
             Action::PreviousScenarioStep => self.previous_scenario_step(),
             Action::BackToLesson => self.back_to_lesson(),
             Action::RunToEnd => self.run_to_end(),

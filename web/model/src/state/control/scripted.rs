@@ -4,7 +4,7 @@ use crate::action::Action;
 use crate::history::driver::Driver;
 use crate::history::run_until::Goal;
 use crate::history::timeline::Timeline;
-use crate::state::{State, saving};
+use crate::state::{RecordedRun, State, saving};
 use crate::texts::Lang;
 use zebu_core::scenario::Player;
 
@@ -49,9 +49,9 @@ impl State {
     }
 
     /// The run up to now as a file for the editor. If it is too long, a notice says so.
-    pub fn recorded(&mut self) -> Option<String> {
+    pub fn recorded(&mut self) -> Option<RecordedRun> {
         match saving::recording(&self.playback) {
-            Ok(file) => Some(file),
+            Ok(run) => Some(run),
             Err(notice) => {
                 self.notify(notice);
                 None

@@ -167,7 +167,7 @@ impl Following {
     fn look_for_reaction(&mut self, playback: &mut Playback, viewpoint: Viewpoint<'_>) -> Vec<Effect> {
         for _ in 0..MAX_MOVES {
             let was_over = playback.timeline.driver().outcome().is_some();
-            if let Err(notice) = playback.check_memory() {
+            if let Err(notice) = playback.check_memory(None) {
                 return vec![Effect::Stop, Effect::Notify(notice)];
             }
             let Some(happened) = playback.timeline.step() else { break };

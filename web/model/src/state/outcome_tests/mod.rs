@@ -3,6 +3,7 @@
 
 mod person;
 mod reading;
+mod requests;
 mod run;
 mod telling;
 mod truth;
@@ -19,7 +20,7 @@ use zebu_core::rng::Rng;
 use zebu_core::scenario::RunAction;
 
 /// The number of variants of `OutcomeKind`.
-const KINDS: usize = 11;
+const KINDS: usize = 12;
 
 #[test]
 fn a_second_reader_finds_the_same_outcomes_in_a_few_runs() {
@@ -36,7 +37,7 @@ fn check_runs(seeds: RangeInclusive<u64>) {
     let mut kinds = BTreeSet::new();
     for seed in seeds {
         let run = Run::play(seed);
-        let found = differences(&run).into_iter().chain(truth::faults(&run));
+        let found = differences(&run).into_iter().chain(truth::faults(&run)).chain(requests::miscounted(&run.timeline));
         faults.extend(found.map(|fault| format!("seed {seed}: {fault}")));
         kinds.extend(run.outcomes().iter().map(|outcome| outcome.kind.weight()));
     }

@@ -106,11 +106,6 @@ impl Person {
     }
 }
 
-/// Whether a person has written this value, and not a recipe or the preparation.
-pub(super) fn is_unique(value: &str) -> bool {
-    value.starts_with('v')
-}
-
 fn use_lock(client: ClientId, offer: LockOffer) -> Command {
     match offer {
         LockOffer::Take(line) => Command::RunRecipe { client, line },

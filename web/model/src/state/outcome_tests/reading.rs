@@ -1,7 +1,6 @@
 //! A second way to find outcomes. The history follows events and messages. This reader sees none of them: it compares
 //! the roles, logs, links and transcripts of one view with those of the next.
 
-use super::person::is_unique;
 use crate::history::outcomes::OutcomeKind;
 use std::mem;
 use zebu_core::collections::{BTreeMap, BTreeSet};
@@ -10,7 +9,6 @@ use zebu_core::id::{Epoch, ServerId, SessionId, Zxid};
 use zebu_core::protocol_event::PhaseName;
 use zebu_core::sim::command::ClientId;
 use zebu_core::time::Instant;
-use zebu_core::typed::message::{ClientRequest, Transaction};
 use zebu_core::typed::view::{ClientView, DisplayState, LogCell, ServerView, TranscriptEntry, WorldView};
 use zebu_core::wire::client::{EventKind, WatcherEvent};
 
@@ -30,10 +28,10 @@ pub(super) enum Fact {
 }
 
 impl Fact {
-    /// `None` for a lost request, which no view shows. The end of the run tells whether that is true.
+    /// `None` for a request that is in no log. The end of the run tells whether that is true.
     pub fn of(kind: &OutcomeKind) -> Option<Fact> {
         Some(match kind.clone() {
-            OutcomeKind::Lost { .. } => return None,
+            OutcomeKind::NotCarriedOut { .. } | OutcomeKind::Answered { .. } => return None,
             OutcomeKind::Committed { write, leader, .. } => Fact::Committed { zxid: write.zxid, leader },
             OutcomeKind::Waits { write, leader, acks } => Fact::Waits { zxid: write.zxid, leader, acks: sorted(acks) },
             OutcomeKind::Discarded { write, holders, .. } => Fact::Discarded { zxid: write.zxid, holders },
@@ -65,17 +63,8 @@ pub(super) struct Reader {
     /// The writes that are neither committed nor discarded.
     open: BTreeSet<Zxid>,
     waiting: BTreeSet<Zxid>,
-    unanswered: Vec<Unanswered>,
     /// The servers that began to follow a leader that was established by then.
     latecomers: BTreeSet<ServerId>,
-}
-
-/// A committed write for which its client waits.
-struct Unanswered {
-    zxid: Zxid,
-    client: ClientId,
-    request: ClientRequest,
-    has_lost_leader: bool,
 }
 
 impl Reader {
@@ -90,7 +79,6 @@ impl Reader {
             moment: 0,
             open: BTreeSet::new(),
             waiting: BTreeSet::new(),
-            unanswered: Vec::new(),
             latecomers: BTreeSet::new(),
         }
     }
@@ -106,8 +94,7 @@ impl Reader {
             self.read_leader(was, is, &now);
             self.read_learner(was, is, &before);
         }
-        self.read_answers(&now);
-        self.read_losses(&now);
+        self.read_discards(&now);
         self.view = now;
     }
 
@@ -153,7 +140,7 @@ impl Reader {
         match (is_established(was), is_established(is)) {
             (false, true) => self.read_new_leader(is),
             (true, true) => {
-                self.read_commits(is, now);
+                self.read_commits(is);
                 self.read_waits(is, now);
                 self.read_sessions(was, is, now);
             }
@@ -167,35 +154,18 @@ impl Reader {
         self.leaders.push((self.moment, leader.clone()));
 
         for LogCell { zxid, .. } in writes(leader) {
-            if self.open.remove(zxid) || self.unanswered.iter().any(|write| write.zxid == *zxid) {
+            if self.open.remove(zxid) {
                 self.note(Fact::Survived { zxid: *zxid, leader: leader.id });
             }
         }
-        self.unanswered.clear();
     }
 
-    fn read_commits(&mut self, leader: &ServerView, now: &WorldView) {
+    fn read_commits(&mut self, leader: &ServerView) {
         for cell in writes(leader).filter(|cell| cell.committed) {
             if self.open.remove(&cell.zxid) {
                 self.note(Fact::Committed { zxid: cell.zxid, leader: leader.id });
-                self.unanswered.extend(Unanswered::of(cell, leader, now));
             }
         }
-    }
-
-    /// A client that gives up while the leader works has missed its answer, but the write was never in danger.
-    fn read_answers(&mut self, now: &WorldView) {
-        self.unanswered.retain_mut(|write| {
-            let mut leaders = now.servers.iter().filter(|server| is_established(server));
-            write.has_lost_leader |= !leaders.any(|leader| leader.epoch == write.zxid.epoch());
-
-            let client = now.clients.iter().find(|client| client.id == write.client).unwrap();
-            match client.transcript.iter().rfind(|entry| entry.request() == Some(&write.request)) {
-                Some(entry) if entry.confirmed().is_some() => false,
-                Some(entry) if entry.is_pending() && !client.ended => true,
-                Some(_) | None => write.has_lost_leader,
-            }
-        });
     }
 
     fn read_waits(&mut self, leader: &ServerView, now: &WorldView) {
@@ -235,8 +205,8 @@ impl Reader {
         }
     }
 
-    /// A write is lost for good when a later epoch is established without it. That shows when it leaves a log.
-    fn read_losses(&mut self, now: &WorldView) {
+    /// A write is discarded for good when a later epoch is established without it. That shows when it leaves a log.
+    fn read_discards(&mut self, now: &WorldView) {
         let Some(epoch) = self.leaders.iter().map(|(_, leader)| leader.epoch).max() else { return };
         let doomed: Vec<Zxid> = self.open.iter().copied().filter(|zxid| zxid.epoch() < epoch).collect();
 
@@ -247,29 +217,6 @@ impl Reader {
                 self.note(Fact::Discarded { zxid, holders });
             }
         }
-    }
-}
-
-impl Unanswered {
-    fn of(cell: &LogCell, leader: &ServerView, now: &WorldView) -> Option<Unanswered> {
-        let path = cell.transaction.path()?;
-        let is_its_request = |request: &&ClientRequest| match &*cell.transaction {
-            Transaction::Write { value: Some(value), .. } if is_unique(value) => request.line.ends_with(value),
-            Transaction::Write { .. } => {
-                request.line.starts_with("create") && path.starts_with(request.path().unwrap())
-            }
-            _ => request.line.starts_with("delete") && request.path() == Some(path),
-        };
-
-        // Several clients may ask for a place in the queue of a lock at once.
-        let owner = leader.tree.iter().find(|znode| znode.path == path).and_then(|znode| znode.owner);
-        let mut clients =
-            now.clients.iter().filter(|client| !client.ended && owner.is_none_or(|id| client.session == Some(id)));
-        clients.find_map(|client| {
-            let pending = client.transcript.iter().filter(|entry| entry.is_pending());
-            let request = pending.filter_map(TranscriptEntry::request).find(is_its_request)?.clone();
-            Some(Unanswered { zxid: cell.zxid, client: client.id, request, has_lost_leader: false })
-        })
     }
 }
 

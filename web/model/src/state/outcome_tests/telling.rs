@@ -73,11 +73,10 @@ fn has_sentence(frame: &Shown, sentences: &[String]) -> bool {
 /// Whether a frame has a summary that counts at least so many outcomes of this kind.
 fn counts(state: &State, frame: &Shown, outcome: &OutcomeKind, least: usize) -> bool {
     let key = match outcome {
-        OutcomeKind::Committed { .. } => Key::SummaryCommitted,
+        OutcomeKind::Committed { .. } | OutcomeKind::Survived { .. } => Key::SummaryCommitted,
         OutcomeKind::Waits { .. } => Key::SummaryWaits,
-        OutcomeKind::Discarded { .. } => Key::SummaryDiscarded,
-        OutcomeKind::Lost { .. } => Key::SummaryLost,
-        OutcomeKind::Survived { .. } => Key::SummarySurvived,
+        OutcomeKind::Discarded { .. } | OutcomeKind::NotCarriedOut { .. } => Key::SummaryNotCarriedOut,
+        OutcomeKind::Answered { .. } => Key::SummaryAnswered,
         OutcomeKind::Elected { .. } => Key::SummaryElected,
         OutcomeKind::GaveUp { .. } => Key::SummaryGaveUp,
         OutcomeKind::NoMajority { .. } => Key::SummaryNoMajority,

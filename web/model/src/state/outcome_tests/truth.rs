@@ -33,9 +33,7 @@ fn is_whole(story: &[&OutcomeKind]) -> bool {
     match story {
         [OutcomeKind::Waits { .. }, OutcomeKind::Waits { .. }, ..] => false,
         [OutcomeKind::Waits { .. }, rest @ ..] => is_whole(rest),
-        // In the last case, its leader was lost between the commit and the answer.
-        [OutcomeKind::Committed { .. } | OutcomeKind::Discarded { .. } | OutcomeKind::Survived { .. }]
-        | [OutcomeKind::Committed { .. }, OutcomeKind::Survived { .. }] => true,
+        [OutcomeKind::Committed { .. } | OutcomeKind::Discarded { .. } | OutcomeKind::Survived { .. }] => true,
         _ => false,
     }
 }
@@ -59,14 +57,15 @@ fn check(run: &Run, outcome: &Outcome) -> Result<(), &'static str> {
             require(later.all(|server| keeps(server, write)), "a later history lacks it")
         }
         OutcomeKind::Survived { write, .. } => {
+            require(!is_confirmed(run, write), "its client knows it")?;
             require(later.all(|server| keeps(server, write)), "a later history lacks it")
         }
-        OutcomeKind::Discarded { write, leader, holders, was_committed } => {
-            require(!was_committed && !is_confirmed(run, write), "it was committed")?;
+        OutcomeKind::Discarded { write, leader, holders, is_lost } => {
+            require(!is_lost && !is_confirmed(run, write), "it was committed")?;
             require(!holders.contains(leader), "the leader has it")?;
             require(!later.any(|server| has(server, write.zxid)), "a later history has it")
         }
-        OutcomeKind::Lost { request, .. } => require(!is_proposed(run, request), "a leader has proposed it"),
+        OutcomeKind::NotCarriedOut { request, .. } => require(!is_proposed(run, request), "a leader has proposed it"),
         OutcomeKind::Elected { leader, by, .. } => {
             require(by.len() >= quorum && by.contains(leader), "they are no quorum")
         }
@@ -76,6 +75,7 @@ fn check(run: &Run, outcome: &Outcome) -> Result<(), &'static str> {
         }
         // These speak only of their moment, and the reader has compared all that they say.
         OutcomeKind::Waits { .. }
+        | OutcomeKind::Answered { .. }
         | OutcomeKind::GaveUp { .. }
         | OutcomeKind::NoMajority { .. }
         | OutcomeKind::CaughtUp { .. }

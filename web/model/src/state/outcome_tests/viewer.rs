@@ -67,7 +67,7 @@ impl Viewer {
         viewer
     }
 
-    fn new(seed: u64, lang: Lang, speed: i8) -> Viewer {
+    pub fn new(seed: u64, lang: Lang, speed: i8) -> Viewer {
         let WorldSpec { servers, observers, protocol, .. } = *run::setup(seed).spec();
         let mut state = State::new(lang);
         state.act(Action::Setup { servers, observers, seed, broken: None, bug: None, protocol, reconfig: false });
@@ -78,14 +78,14 @@ impl Viewer {
         Viewer { state, frames: Vec::new(), person: Person::new(seed), seen_outcomes, seen_waves, has_acted: false }
     }
 
-    fn act(&mut self, action: Action) {
+    pub fn act(&mut self, action: Action) {
         self.state.act(action);
         self.has_acted = true;
         self.play_frame();
     }
 
     /// Lets the next action come within a wave, within a story, or after its end.
-    fn hesitate(&mut self) {
+    pub fn hesitate(&mut self) {
         let dice = &mut self.person.dice;
         let frames = match dice.below(4) {
             0 | 1 => dice.between(0, 30),
@@ -98,7 +98,7 @@ impl Viewer {
     }
 
     /// Plays all waves of the next simulated seconds.
-    fn play_to_rest(&mut self) {
+    pub fn play_to_rest(&mut self) {
         let mut ahead = self.state.timeline().ahead();
         let end = ahead.driver().world().now() + REST;
         let mut last_wave = 0;

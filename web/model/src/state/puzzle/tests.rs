@@ -230,6 +230,10 @@ fn the_known_solution_plays_to_its_end_and_does_not_count() {
         }
         assert!(matches!(verdict(&state), Verdict::Solved(_)), "{}", puzzle.name);
         assert_eq!((state.solved_puzzle(), moves(&open(&state.location().address()))), (None, 0));
+
+        let (shared, _) = state.location().addresses_to_share(&state.run());
+        let shared = open(&shared);
+        assert_eq!((verdict(&shared), moves(&shared)), (Verdict::Open, 0), "{}", puzzle.name);
     }
 }
 

@@ -18,8 +18,8 @@ use zebu_lab_model::texts::{Key, Texts};
 const THICK: usize = 7;
 
 /// The least and the greatest size of the names, in pixels. Between them, the timeline is so many sizes wide.
-const TYPE: (f64, f64) = (12.0, 16.0);
-const WIDTH_IN_TYPE: f64 = 80.0;
+const TYPE: (f64, f64) = (12.0, 18.0);
+const WIDTH_IN_TYPE: f64 = 72.0;
 const CLASSROOM_TYPE: f64 = 18.0;
 
 #[derive(Properties, PartialEq)]

@@ -29,7 +29,7 @@ pub(super) fn look(status: Status) -> (EntryState, Key) {
         Status::Committed => (EntryState::Proposed, Key::LogsUnapplied),
         Status::Proposed => (EntryState::Proposed, Key::LogsProposed),
         Status::Void | Status::Removed => (EntryState::Discarded, Key::LogsDiscarded),
-        Status::Lost => (EntryState::Discarded, Key::LogsLost),
+        Status::Erased => (EntryState::Discarded, Key::LogsErased),
         Status::InSnapshot => (EntryState::InSnapshot, Key::LogsSnapshot),
     }
 }

@@ -35,14 +35,14 @@ pub enum Status {
     /// A leader has made the server drop it.
     Removed,
     /// It was not on the disk when the server stopped.
-    Lost,
+    Erased,
     InSnapshot,
 }
 
 impl Status {
     /// Whether the entry has left the log.
     pub fn is_gone(self) -> bool {
-        matches!(self, Status::Removed | Status::Lost)
+        matches!(self, Status::Removed | Status::Erased)
     }
 }
 
@@ -117,7 +117,7 @@ fn zxids(logs: &[(&ServerView, Vec<Removal<'_>>)]) -> Vec<Position> {
 fn cell<'a>(scene: &Scene<'a>, server: &'a ServerView, gone: &[Removal<'a>], position: Position) -> Option<Cell<'a>> {
     let logged = |entry: &'a LogCell| (entry.zxid, Some(&*entry.transaction), status(scene, server, entry));
     let removed = |removal: &Removal<'a>| {
-        (removal.zxid, Some(removal.transaction), if removal.is_by_crash { Status::Lost } else { Status::Removed })
+        (removal.zxid, Some(removal.transaction), if removal.is_by_crash { Status::Erased } else { Status::Removed })
     };
 
     let (zxid, transaction, status) = match position {

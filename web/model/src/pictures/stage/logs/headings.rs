@@ -13,7 +13,7 @@ impl Canvas<'_> {
     /// The name of each epoch, above its columns.
     pub(super) fn epochs(&self, table: &Table<'_>, heading: Area) -> Group {
         let mut epochs = Group::new("epochs", "");
-        let Some(word) = self.epoch_word() else { return epochs };
+        let Some(word) = self.shown_epoch_word() else { return epochs };
         let size = self.side_type();
         let epoch_of = |column: &Column<'_>| column.common_zxid().map(Zxid::epoch);
 

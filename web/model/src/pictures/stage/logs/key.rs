@@ -5,6 +5,7 @@ use super::grid::Status;
 use super::table::{Scale, Table};
 use crate::drawing::{Anchor, Group, parts, point, text};
 use crate::geometry::Area;
+use crate::history::outcomes::OutcomeKind;
 use crate::pictures::stage::Canvas;
 use crate::texts::Key;
 
@@ -14,6 +15,13 @@ const USUAL: [Status; 2] = [Status::Proposed, Status::Applied];
 impl Canvas<'_> {
     /// From right to left, as far as there is room.
     pub(super) fn entry_key(&self, table: &Table<'_>, row: Area) -> Group {
+        // An entry that passes in a second needs no words. One that stays open does.
+        let has_waited =
+            self.scene.recent_outcomes.iter().any(|outcome| matches!(outcome.kind, OutcomeKind::Waits { .. }));
+        if self.scene.is_first_screen && table.scale == Scale::Part && !has_waited {
+            return Group::new("key", "");
+        }
+
         let t = self.scene.texts;
         let size = (self.regions.type_size * 0.75).max(self.scene.smallest_type);
         let after_title = row.left + (text::width(&t.t(Key::StageLogs), 1.0) + 1.2) * self.side_type();

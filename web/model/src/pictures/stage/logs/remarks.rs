@@ -131,7 +131,7 @@ impl Canvas<'_> {
         let removal =
             removals.iter().filter(|removal| !removal.transaction.is_session()).max_by_key(|removal| removal.zxid)?;
         let keys = if removal.is_by_crash {
-            [Key::LogsLostWrite, Key::LogsLost]
+            [Key::LogsErasedWrite, Key::LogsErased]
         } else {
             [Key::ServerDropped, Key::LogsDiscarded]
         };
@@ -172,7 +172,7 @@ impl Canvas<'_> {
             [write] => Remark::new("good-text", t.fill(Key::LogsSurvived, &[("write", write)])),
             _ => Remark {
                 detail: names.join(", "),
-                ..Remark::new("good-text", t.fill(Key::SummarySurvived, &[("n", &names.len())]))
+                ..Remark::new("good-text", t.fill(Key::SummaryCommitted, &[("n", &names.len())]))
             },
         };
         Some(remark.or_shorter(t.t(Key::LogsSurvivedShort)))

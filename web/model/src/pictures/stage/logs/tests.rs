@@ -189,14 +189,14 @@ fn a_write_without_a_majority_is_marked_as_waiting() {
 #[test]
 fn a_write_that_has_survived_its_leader_is_marked() {
     let picture = drawn(&after("only-one-had-it", 2), View::Logs);
-    assert!(remark(&picture, 1).contains("survived"), "{}", words(&picture));
+    assert!(remark(&picture, 1).contains("committed"), "{}", words(&picture));
     assert!(marked(&picture).contains(&"1-1:2".into()));
 }
 
 #[test]
 fn all_writes_that_have_survived_together_are_marked_and_named() {
     let picture = drawn(&after("zab-and-paxos", 3), View::Logs);
-    assert_eq!(remark(&picture, 1), "2 writes survived|/job, /job/part");
+    assert_eq!(remark(&picture, 1), "2 writes committed|/job, /job/part");
     assert!(["1-1:5", "1-1:6"].iter().all(|key| marked(&picture).contains(&(*key).into())));
 }
 
@@ -263,7 +263,7 @@ fn the_mark_ignores_an_election_that_decides_nothing() {
 }
 
 #[test]
-fn the_enlarged_logs_show_what_was_sent_cut_replaced_or_lost() {
+fn the_enlarged_logs_show_what_was_sent_cut_replaced_or_erased() {
     for (lesson, passage, server, expected) in [
         ("diff-or-snapshot", 1, 5, "memory|holds the last 5"),
         ("diff-or-snapshot", 2, 1, "DIFF"),
@@ -271,8 +271,8 @@ fn the_enlarged_logs_show_what_was_sent_cut_replaced_or_lost() {
         ("old-leader-truncated", 3, 3, "TRUNC|cut after 1:2"),
         ("raft-log-repair", 2, 1, "replaced|from index 2"),
         ("paper-zab-discovery", 2, 1, "copied"),
-        ("zookeeper-4646", 4, 1, "lost"),
-        ("zookeeper-4882", 3, 1, "lost"),
+        ("zookeeper-4646", 4, 1, "erased"),
+        ("zookeeper-4882", 3, 1, "erased"),
     ] {
         let picture = drawn(&after(lesson, passage), View::Logs);
         assert!(remark(&picture, server).contains(expected), "{lesson} {passage}: {}", words(&picture));
@@ -400,7 +400,7 @@ fn the_shortest_wording_of_each_remark_has_room_beside_the_servers() {
         Key::StageLosesNumber,
         Key::LogsPromised,
         Key::LogsDiscarded,
-        Key::LogsLost,
+        Key::LogsErased,
         Key::LogsUncommitted,
         Key::LogsWaitsShort,
         Key::LogsSurvivedShort,
