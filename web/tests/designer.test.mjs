@@ -46,6 +46,9 @@ test('a pasted zoo.cfg is spread over sites, survives reload and Back, and is sa
   await page.getByText('The servers grant 10.0 s instead').waitFor();
   await lab.button('+ Site').click();
   await enter(site(page, 'B').getByLabel('Name of the site'), '<b>Oslo');
+  assert.equal(await page.getByText('Add yours').count(), 0);
+  await server(page, 0).dragTo(site(page, 'A'), { targetPosition: { x: 8, y: 8 } });
+  assert.equal(await server(page, 0).getAttribute('aria-expanded'), 'false');
   await server(page, 11).dragTo(site(page, '<b>Oslo'));
   await server(page, 22).press('ArrowRight');
   await server(site(page, '<b>Oslo'), 22).and(page.locator(':focus')).waitFor();

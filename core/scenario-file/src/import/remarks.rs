@@ -2,6 +2,7 @@
 
 use super::error::{ImportError, shown_key};
 use super::files::File;
+use std::collections::BTreeMap;
 use std::fmt;
 use zebu_config_file::keys::{Keys, bare};
 use zebu_config_file::properties::Entry;
@@ -61,6 +62,15 @@ pub enum Remark {
     NotSimulated(&'static str),
     /// This line is ignored, but its key resembles `key`.
     Misspelled { line: usize, key: &'static str },
+    /// This line is ignored, because line `by` has the same key.
+    Overridden { line: usize, by: usize },
+}
+
+/// A server takes the last line with a key.
+pub(super) fn overridden(file: &File<'_>) -> Vec<Remark> {
+    let last: BTreeMap<&str, usize> = file.entries.iter().map(|entry| (entry.key.as_str(), entry.line)).collect();
+    let lines = file.entries.iter().filter_map(|entry| Some((entry.line, *last.get(entry.key.as_str())?)));
+    lines.filter(|(line, by)| line != by).map(|(line, by)| Remark::Overridden { line, by }).collect()
 }
 
 pub(super) fn not_simulated(file: &File<'_>) -> impl Iterator<Item = Remark> {
@@ -115,6 +125,7 @@ impl fmt::Display for Remark {
             Remark::GroupsAsSites => f.write_str("Assumed: each group is a site, and any observers are in site A."),
             Remark::NotSimulated(key) => write!(f, "{key} can affect availability, but is not simulated."),
             Remark::Misspelled { line, key } => write!(f, "Line {line} is ignored. Did you mean {key}?"),
+            Remark::Overridden { line, by } => write!(f, "Line {line} is ignored, because line {by} has the same key."),
         }
     }
 }

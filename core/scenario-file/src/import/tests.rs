@@ -70,6 +70,7 @@ fn remarks_name_what_has_no_effect() {
         ("readonlymode.enabled=true", Some(Remark::ReadOnlyWithoutLocalSessions)),
         ("readonlymode.enabled=true\nlocalSessionsEnabled=true", None),
         ("serverId=1", None),
+        ("server.9=e:1:2\nserver.9=f:1:2", Some(Remark::Overridden { line: 8, by: 9 })),
         ("sever.144=e:1:2", Some(Remark::Misspelled { line: 8, key: "server.N" })),
         ("maxSessiontimeot=1", Some(Remark::Misspelled { line: 8, key: "maxSessionTimeout" })),
     ] {

@@ -170,10 +170,14 @@ impl Exploration {
     }
 
     fn make_report(&self) -> Report {
-        let mut outcomes = self.outcomes.iter().copied();
-        let line = |runs: &[PlannedRun]| Line::new(runs.to_vec(), outcomes.by_ref().take(runs.len()).collect());
-        let lines = self.runs.chunk_by(|a, b| Arc::ptr_eq(&a.situation, &b.situation)).map(line).collect();
-        Report::new(self.deployment.clone(), self.options, self.leaders.clone(), lines)
+        Report::new(self.deployment.clone(), self.options, self.leaders.clone(), self.finished_lines())
+    }
+
+    /// The lines of the report whose runs are all done.
+    pub fn finished_lines(&self) -> Vec<Line> {
+        let mut outcomes = self.outcomes.as_slice();
+        let line = |runs: &[PlannedRun]| Some(Line::new(runs.to_vec(), outcomes.split_off(..runs.len())?.to_vec()));
+        self.runs.chunk_by(|a, b| Arc::ptr_eq(&a.situation, &b.situation)).map_while(line).collect()
     }
 
     /// How far it is.

@@ -19,7 +19,8 @@ use zebu_scenario_file::import::MAX_SIZE;
 
 pub(super) fn card(controls: &Controls<'_>, is_alone: bool) -> Html {
     let Controls { texts, deployment, state, .. } = controls;
-    let remarks = state.remarks.iter().map(|remark| import::describe(texts, remark));
+    let remarks = state.remarks.iter().filter(|remark| import::still_holds(remark, deployment));
+    let remarks = remarks.map(|remark| import::describe(texts, remark));
     let remarks = remarks.chain(deployments::assumed(texts, deployment)).map(|text| words("", text));
     let selected = state.selected.filter(|index| *index < deployment.servers.len());
     let caption = vec![words("design-quorum", quorum(texts, deployment)), words("quiet", texts.t(Key::DesignerHint))];

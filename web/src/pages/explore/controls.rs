@@ -18,6 +18,8 @@ pub(super) struct CardState {
     /// The position of the server whose settings are open.
     pub selected: Option<usize>,
     pub drag: Option<Drag>,
+    /// The last press was a drag, so the click that ends it selects nothing.
+    pub has_dragged: bool,
     /// About the file that it was read from.
     pub remarks: Vec<Remark>,
 }

@@ -11,6 +11,8 @@ pub(super) enum ExploreMessage {
     Preset(Preset),
     /// Opens or closes the settings of the server at this position.
     Select(usize),
+    /// The same with a pointer, unless this ends a drag.
+    Click(usize),
     /// An arrow key moves a piece to this site. The focus goes with it.
     Step(Piece, usize),
     /// Begins or cancels a drag.

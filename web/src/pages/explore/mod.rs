@@ -9,6 +9,7 @@ pub mod sites;
 pub mod table;
 pub mod workers;
 
+use crate::browser::tab::Switch;
 use crate::browser::{self, appearance};
 use crate::pages::explore::card::{card, import_dialog};
 use crate::pages::explore::controls::{CardState, Controls, block, words};
@@ -93,7 +94,7 @@ impl Component for ExplorePage {
             import: None,
             refusal: None,
             shows_link: false,
-            is_classroom: false,
+            is_classroom: Switch::Classroom.is_on(),
             focus: None,
         };
         page.follow_address();
@@ -196,7 +197,10 @@ impl ExplorePage {
                 appearance::choose_language(lang);
                 browser::set_title(&self.lab.texts.t(Key::DesignerTitle));
             }
-            Action::Classroom => self.is_classroom = !self.is_classroom,
+            Action::Classroom => {
+                self.is_classroom = !self.is_classroom;
+                Switch::Classroom.set(self.is_classroom);
+            }
             Action::Dismiss => self.refusal = None,
             Action::Open(dialog) => {
                 self.close_import();
@@ -214,12 +218,16 @@ impl ExplorePage {
                 *state = CardState::default();
                 self.put(card, Some(preset.deployment()));
             }
-            ExploreMessage::Select(index) => state.selected = (state.selected != Some(index)).then_some(index),
+            ExploreMessage::Click(_) if state.has_dragged => {}
+            ExploreMessage::Click(index) | ExploreMessage::Select(index) => {
+                state.selected = (state.selected != Some(index)).then_some(index)
+            }
 
             ExploreMessage::Step(piece, to) => self.step(card, piece, to)?,
-            ExploreMessage::Hold(drag) => state.drag = drag,
+            ExploreMessage::Hold(drag) => (state.drag, state.has_dragged) = (drag, false),
             ExploreMessage::DragTo(x, y) => state.drag.iter_mut().for_each(|drag| drag.follow(x, y)),
             ExploreMessage::Release => {
+                state.has_dragged = state.drag.as_ref().is_some_and(|drag| drag.offset.is_some());
                 if let Some(edit) = state.drag.take().and_then(Drag::end) {
                     self.edit(card, &edit)?;
                 }

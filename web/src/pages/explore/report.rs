@@ -11,10 +11,10 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
-use zebu_core::explore::{ExploreError, Options, TrialOutcome};
+use zebu_core::explore::{ExploreError, Line, Options, TrialOutcome};
 use zebu_core::sim::deployment::Deployment;
 use zebu_lab_model::explore::report::jobs::{Jobs, Status};
-use zebu_lab_model::explore::report::wording;
+use zebu_lab_model::explore::report::{cells, wording};
 use zebu_lab_model::texts::{Key, Texts, deployments};
 
 const SLICE_MS: f64 = 35.0;
@@ -226,10 +226,13 @@ impl View {
         match status {
             Status::NotStarted => html! { <p class="quiet">{ texts.t(Key::ReportAbout) }</p> },
             Status::Running(progress) => html! {
-                <label class="report-progress">
-                    <progress value={progress.done.to_string()} max={progress.total.to_string()}/>
-                    { texts.fill(Key::ReportProgress, &[("n", &progress.done), ("all", &progress.total)]) }
-                </label>
+                <>
+                    <label class="report-progress">
+                        <progress value={progress.done.to_string()} max={progress.total.to_string()}/>
+                        { texts.fill(Key::ReportProgress, &[("n", &progress.done), ("all", &progress.total)]) }
+                    </label>
+                    { self.first_results(&memory.jobs) }
+                </>
             },
             Status::Refused(deployment, error) => {
                 let mut why = wording::refusal(texts, error);
@@ -244,6 +247,21 @@ impl View {
                 let (expanded, opened) = (memory.expanded, &memory.opened);
                 Table { texts, reports, expanded, opened, expand, open: &remember_line }.view()
             }
+        }
+    }
+
+    /// Each failure that has been tried, in the order of the runs, so that no row moves.
+    fn first_results(&self, jobs: &Jobs) -> Html {
+        let Some((deployment, lines)) = jobs.finished_lines(&self.deployments) else { return Html::default() };
+        let row = |line: &Line| {
+            let verdict = cells::verdict(&self.texts, deployment, line);
+            html! { <li>{ wording::line(&self.texts, line) }<b data-tone={verdict.tone}>{ verdict.text }</b></li> }
+        };
+        html! {
+            <>
+                <h3>{ deployments::name(&self.texts, deployment) }{ " · " }{ self.texts.t(Key::ReportColumnWrites) }</h3>
+                <ul class="report-first-results">{ for lines.iter().map(row) }</ul>
+            </>
         }
     }
 }

@@ -122,7 +122,13 @@ fn movable(
     };
 
     let (onclick, is_open) = match piece {
-        Piece::Server(index) => (Some(controls.on(ExploreMessage::Select(index))), Some(state.selected == Some(index))),
+        Piece::Server(index) => {
+            // A key makes a click that counts no presses.
+            let onclick = controls.send.reform(move |event: MouseEvent| {
+                if event.detail() == 0 { ExploreMessage::Select(index) } else { ExploreMessage::Click(index) }
+            });
+            (Some(onclick), Some(state.selected == Some(index)))
+        }
         Piece::Clients(_) => (None, None),
     };
     let offset = state.drag.as_ref().filter(|drag| drag.piece == piece).and_then(|drag| drag.offset);

@@ -57,7 +57,13 @@ pub fn describe(texts: &Texts, remark: &Remark) -> String {
         Remark::ReadOnlyWithoutLocalSessions => texts.t(Key::DesignerRemarkReadOnly),
         Remark::NotSimulated(key) => texts.fill(Key::DesignerRemarkNotSimulated, &[("key", key)]),
         Remark::Misspelled { line, key } => texts.fill(Key::DesignerRemarkMisspelled, &[("line", line), ("key", key)]),
+        Remark::Overridden { line, by } => texts.fill(Key::DesignerRemarkOverridden, &[("line", line), ("by", by)]),
     }
+}
+
+/// Whether a remark is still true after the edits that have led to this deployment.
+pub fn still_holds(remark: &Remark, deployment: &Deployment) -> bool {
+    *remark != Remark::OneSite || deployment.sites.len() == 1
 }
 
 /// A file of the user. One that is too large ends one byte after the limit.

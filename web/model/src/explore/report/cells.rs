@@ -40,7 +40,8 @@ pub fn not_tried(texts: &Texts) -> Cell {
     Cell { column: "writes", width: MEASURES.len() + 1, tone: "none", text, details: Vec::new(), run: None }
 }
 
-fn verdict(texts: &Texts, deployment: &Deployment, line: &Line) -> Cell {
+/// Whether writes go on.
+pub fn verdict(texts: &Texts, deployment: &Deployment, line: &Line) -> Cell {
     let outcomes = line.outcomes();
     let (tone, text) = match (outcomes.violation(), outcomes.stop()) {
         (Some(rule), _) => ("bad", texts.fill(Key::BarViolated, &[("rule", &wording::rule(texts, rule))])),

@@ -1,7 +1,7 @@
 //! The reports in progress, and the latest finished ones.
 
 use zebu_core::collections::BTreeMap;
-use zebu_core::explore::{Exploration, ExploreError, Options, Progress, Report, Task, TrialOutcome};
+use zebu_core::explore::{Exploration, ExploreError, Line, Options, Progress, Report, Task, TrialOutcome};
 use zebu_core::sim::deployment::Deployment;
 
 /// Enough to undo an edit of a comparison without computing again.
@@ -125,6 +125,13 @@ impl Jobs {
             count if count == reports.len() => Status::Done(reports),
             _ => Status::Running(sum),
         }
+    }
+
+    /// What the first unfinished report has found so far.
+    pub fn finished_lines(&self, deployments: &[Deployment]) -> Option<(&Deployment, Vec<Line>)> {
+        let mut wanted = deployments.iter().filter_map(|deployment| self.jobs.get(self.position(deployment)?));
+        let job = wanted.find(|job| job.is_running())?;
+        Some((&job.deployment, job.exploration.as_ref().ok()?.finished_lines()))
     }
 
     fn position(&self, deployment: &Deployment) -> Option<usize> {
