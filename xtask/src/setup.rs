@@ -68,6 +68,20 @@ pub fn chromium(progress: &ProgressLine) -> Result<PathBuf> {
     on_path(HEADLESS_SHELL).context("Chromium was installed but is not on the PATH; set ZEBU_CHROMIUM to its path")
 }
 
+/// Finds Firefox on the PATH. Otherwise installs Debian's package.
+///
+/// # Errors
+/// It is missing and can't be installed.
+pub fn firefox(progress: &ProgressLine) -> Result<PathBuf> {
+    const PACKAGE: &str = "firefox-esr";
+    if let Some(found) = [PACKAGE, "firefox"].into_iter().find_map(on_path) {
+        return Ok(found);
+    }
+
+    apt_install(&[PACKAGE], progress)?;
+    on_path(PACKAGE).context("Firefox was installed but is not on the PATH")
+}
+
 /// The Python of a virtual environment that contains kazoo.
 ///
 /// # Errors

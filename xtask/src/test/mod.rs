@@ -121,6 +121,11 @@ const PROCESSES: &[Task] = &[
         run: |p| on_linux(processes::examples, p),
     },
     Task { name: "cli_mt", about: "shell of Apache's C client", run: |p| on_linux(compat::quick_shells, p) },
+    Task {
+        name: "firefox",
+        about: "one pass over the lab's pages in Firefox",
+        run: |p| on_linux(processes::firefox, p),
+    },
     Task { name: "browser", about: "the other tests of the lab in Chromium", run: |p| on_linux(processes::browser, p) },
 ];
 

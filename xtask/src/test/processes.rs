@@ -143,6 +143,12 @@ pub(super) fn browser_live(progress: &ProgressLine) -> Result<Outcome> {
     with_delivered_lab("browser-live", BROWSER.alone(), progress)
 }
 
+/// It is a task of its own, so that a machine without Firefox skips only this.
+pub(super) fn firefox(progress: &ProgressLine) -> Result<Outcome> {
+    setup::firefox(progress)?;
+    with_delivered_lab("firefox", Batch { files: vec!["web/tests/firefox.mjs".into()], workers: 1 }, progress)
+}
+
 fn with_delivered_lab(task: &str, batch: Batch, progress: &ProgressLine) -> Result<Outcome> {
     program::lab_bytes(progress)?;
     in_browser(task, batch, &zebu_or(program::with_lab, progress)?, None, progress)
