@@ -6,7 +6,7 @@ use zebu_config_file::keys::bare;
 use zebu_config_file::members::PREFIXES;
 use zebu_config_file::properties::{self, Entry};
 use zebu_config_file::text;
-use zebu_core::collections::BTreeSet;
+use zebu_core::collections::BTreeMap;
 
 /// The largest file, in bytes.
 pub const MAX_SIZE: usize = 1_000_000;
@@ -21,6 +21,8 @@ pub(super) struct File<'a> {
     pub text: String,
     /// Only the last entry of each key, as in the server.
     pub entries: Vec<Entry>,
+    /// The line of each other entry, with that of the entry that counts.
+    pub overridden: Vec<(usize, usize)>,
 }
 
 impl<'a> File<'a> {
@@ -33,11 +35,11 @@ impl<'a> File<'a> {
             return Err(ImportError::TooLarge);
         }
 
-        let mut seen = BTreeSet::new();
-        entries.reverse();
-        entries.retain(|entry| seen.insert(bare(&entry.key).to_string()));
-        entries.reverse();
-        Ok(File { name, text: text::decode(bytes), entries })
+        let last: BTreeMap<String, usize> = entries.iter().map(|entry| (bare(&entry.key).into(), entry.line)).collect();
+        let last_line = |entry: &Entry| last[bare(&entry.key)];
+        let earlier = entries.extract_if(.., |entry| entry.line != last_line(entry));
+        let overridden = earlier.map(|entry| (entry.line, last_line(&entry))).collect();
+        Ok(File { name, text: text::decode(bytes), entries, overridden })
     }
 
     pub fn path(&self) -> &Path {

@@ -66,7 +66,7 @@ pub fn deployment(files: &[(&str, &[u8])]) -> Result<Import, ImportError> {
     for entry in &file.entries {
         remarks.extend(remarks::check_spelling(&file, entry, &usage)?);
     }
-    remarks.extend(remarks::overridden(&file));
+    remarks.extend(file.overridden.iter().map(|&(line, by)| Remark::Overridden { line, by }));
     remarks.extend(remarks::not_simulated(&file));
     remarks.retain(|remark| !deployment.read_only || *remark != Remark::NotSimulated("localSessionsEnabled"));
     Ok(Import { deployment, remarks })

@@ -2,7 +2,6 @@
 
 use super::error::{ImportError, shown_key};
 use super::files::File;
-use std::collections::BTreeMap;
 use std::fmt;
 use zebu_config_file::keys::{Keys, bare};
 use zebu_config_file::properties::Entry;
@@ -64,13 +63,6 @@ pub enum Remark {
     Misspelled { line: usize, key: &'static str },
     /// This line is ignored, because line `by` has the same key.
     Overridden { line: usize, by: usize },
-}
-
-/// A server takes the last line with a key.
-pub(super) fn overridden(file: &File<'_>) -> Vec<Remark> {
-    let last: BTreeMap<&str, usize> = file.entries.iter().map(|entry| (entry.key.as_str(), entry.line)).collect();
-    let lines = file.entries.iter().filter_map(|entry| Some((entry.line, *last.get(entry.key.as_str())?)));
-    lines.filter(|(line, by)| line != by).map(|(line, by)| Remark::Overridden { line, by }).collect()
 }
 
 pub(super) fn not_simulated(file: &File<'_>) -> impl Iterator<Item = Remark> {
