@@ -1,7 +1,6 @@
 //! The words beside a client whose watch has fired. A standard watch is then used up, and the client misses what follows.
 
 use super::LOOK_BACK;
-use super::client_label::Label;
 use crate::history::outcomes::{OutcomeKind, Write};
 use crate::pictures::Scene;
 use crate::texts::{Key, messages};
@@ -9,7 +8,8 @@ use zebu_core::typed::message::Transaction;
 use zebu_core::typed::view::{ClientView, TranscriptEntry};
 use zebu_core::wire::client::{EventKind, WatchType, WatcherEvent};
 
-pub(super) fn label(scene: &Scene<'_>, client: &ClientView) -> Option<Label> {
+/// Two lines, and the style class of the second.
+pub(super) fn words(scene: &Scene<'_>, client: &ClientView) -> Option<(String, String, &'static str)> {
     let Some(TranscriptEntry::WatchEvent(event)) = client.transcript.last() else { return None };
     // Real servers don't report whose watches they have.
     if scene.world.simulation().is_none() || still_watches(scene, client, event) {
@@ -17,14 +17,13 @@ pub(super) fn label(scene: &Scene<'_>, client: &ClientView) -> Option<Label> {
     }
 
     let t = scene.texts;
-    let (request, result, class) = match missed_change(scene, client, event) {
+    Some(match missed_change(scene, client, event) {
         Some(write) => {
             let write = messages::brief_transaction(t, &write.transaction);
             (t.t(Key::RequestNoWatch), t.fill(Key::RequestMissed, &[("write", &write)]), "alarm-text")
         }
         None => (messages::brief_watch_event(t, event), t.t(Key::RequestWatchUsedUp), "bold-text"),
-    };
-    Some(Label { request, result, class, is_mistaken: false })
+    })
 }
 
 fn still_watches(scene: &Scene<'_>, client: &ClientView, event: &WatcherEvent) -> bool {
