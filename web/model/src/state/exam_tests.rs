@@ -3,6 +3,7 @@
 use super::State;
 use crate::action::{Action, Dialog, TimeAction};
 use crate::exam::form::{Field, FormEdit};
+use crate::history::outcomes::OutcomeKind;
 use zebu_core::id::ServerId;
 use zebu_core::sim::initial_state::StateField;
 
@@ -53,4 +54,18 @@ fn its_lesson_keeps_the_disks_in_a_link() {
     state.act(Action::OpenFile(answer.lesson(&answer.outcomes[0])));
 
     assert_eq!((logs(&state), logs(&State::at(&state.location().address()))), (vec![3, 2, 3], vec![3, 2, 3]));
+}
+
+#[test]
+fn an_entry_that_was_never_committed_is_not_called_lost() {
+    let mut state = State::at("#/exam/zookeeper?servers=3&log1=1:2+2:1&log2=1:2+2:1&log3=1:3");
+    state.act(Action::TryExam);
+    state.act(Action::Time(TimeAction::Skip(10)));
+
+    let outcomes = state.timeline().history().outcomes().all().iter();
+    let losses = outcomes.filter_map(|outcome| match outcome.kind {
+        OutcomeKind::Discarded { is_lost, .. } => Some(is_lost),
+        _ => None,
+    });
+    assert_eq!(losses.collect::<Vec<_>>(), [false]);
 }

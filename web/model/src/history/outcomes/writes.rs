@@ -176,7 +176,8 @@ impl OpenWrites {
             // Suppose that a server truncates its log for a leader that then fails before it is established. Another
             // holder can still win the next election. So only a doomed write is discarded.
             let Some(leader) = open.doomed_by.filter(|_| open.stage != Stage::Discarded) else { continue };
-            if open.holders.is_empty() || open.holders.len() < open.past_holders.len() {
+            // A server may never give up a confirmed write, so that one is lost as soon as it is doomed.
+            if open.is_confirmed || open.holders.is_empty() || open.holders.len() < open.past_holders.len() {
                 open.stage = Stage::Discarded;
                 outcomes.push(OutcomeKind::Discarded {
                     write: open.write.clone(),
