@@ -131,7 +131,7 @@ pub(super) fn next_write(playback: &Playback) -> Option<Command> {
     let line = match leader.tree.iter().find(|znode| znode.path == ZNODE) {
         Some(znode) => {
             let next = PRICES.iter().position(|price| *price == znode.data).map_or(0, |last| last + 1);
-            // With the value that is stuck behind a wall, the discarded write would look committed.
+            // With the value that is stuck behind a wall, the write that is not carried out would look committed.
             let price = PRICES.iter().cycle().skip(next).take(PRICES.len()).find(|price| !is_stuck(playback, price))?;
             format!("set {ZNODE} {price}")
         }
@@ -140,10 +140,12 @@ pub(super) fn next_write(playback: &Playback) -> Option<Command> {
     Some(Command::Ask { client: writer.id, line, via: None })
 }
 
+/// Whether a write of this value waits in a log, or at a cut link on its way to the leader.
 fn is_stuck(playback: &Playback, value: &str) -> bool {
     let running = playback.view.servers.iter().filter(|server| server.state != DisplayState::Down);
     let mut open = running.filter_map(|server| server.log.last()).filter(|cell| !cell.committed);
     open.any(|cell| cell.transaction.value_of(ZNODE) == Some(value))
+        || playback.timeline.history().outcomes().is_abandoned(&format!("set {ZNODE} {value}"))
 }
 
 /// The client whose turn it is to write, if it exists.

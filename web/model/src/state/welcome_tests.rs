@@ -210,3 +210,18 @@ fn a_term_is_shown_only_once_it_is_needed() {
     command(&mut state, Command::Kill { server: ServerId(5) });
     assert!(within(&mut state, 10.0, has_term));
 }
+
+#[test]
+fn a_value_is_not_written_again_while_it_waits_at_a_cut_link() {
+    let mut state = first_screen();
+    assert!(within(&mut state, 5.0, |state| state.view().clients[0].waiting.is_some()));
+    command(&mut state, Command::Cut { from: ServerId(1), to: ServerId(5), both: true });
+
+    let is_told = |state: &State| headline(state).starts_with("A's “set /price 60” is not carried out");
+    let is_logged = |state: &State| {
+        let mut cells = state.view().servers.iter().flat_map(|server| &server.log);
+        cells.any(|cell| cell.transaction.value_of(ZNODE) == Some("60"))
+    };
+    assert!(within(&mut state, 120.0, |state| is_told(state) || is_logged(state)));
+    assert!(!is_logged(&state));
+}

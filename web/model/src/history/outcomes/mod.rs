@@ -50,12 +50,12 @@ pub enum OutcomeKind {
     Committed { write: Write, leader: ServerId, acks: Vec<ServerId> },
     /// All voters that the leader can reach have acknowledged the write, and they are no quorum.
     Waits { write: Write, leader: ServerId, acks: Vec<ServerId> },
-    /// The write has left a log, and no leader can commit it. `holders` are all servers that had it until now. The
-    /// others drop it when they join `leader`. It is not carried out, or it `is_lost` if it was confirmed. That
-    /// needs a broken rule or lost disks.
+    /// No leader can commit the write, and it has left a log or was confirmed. `holders` are all servers that had it
+    /// until now. The others drop it when they join `leader`. It is not carried out, or it `is_lost` if it was
+    /// confirmed. That needs a broken rule or lost disks.
     Discarded { write: Write, leader: ServerId, holders: Vec<ServerId>, is_lost: bool },
     /// A request has ended, and no log has it.
-    NotCarriedOut { client: ClientId, request: ClientRequest, why: Hindrance },
+    NotCarriedOut { client: ClientId, request: ClientRequest, sent_at: Option<Instant>, why: Hindrance },
     /// A request that changes nothing, such as a read, has its answer.
     Answered { client: ClientId, request: ClientRequest, response: Arc<ClientResponse> },
     /// A new leader commits a write that its predecessor had only proposed. That is unknown to its client.
@@ -209,6 +209,11 @@ impl Outcomes {
     /// The clients that have lost their connection by the last record, and have no new one yet.
     pub(super) fn disconnected(&self) -> &[ClientId] {
         self.observers.last().map_or(&[], |(_, observer)| observer.disconnected())
+    }
+
+    /// Whether a client has given up this request by the last record, although it may still reach a leader.
+    pub fn is_abandoned(&self, line: &str) -> bool {
+        self.observers.last().is_some_and(|(_, observer)| observer.is_abandoned(line))
     }
 
     /// As much as is needed to go on from a moment.

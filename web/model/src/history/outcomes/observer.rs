@@ -81,6 +81,10 @@ impl Observer {
         &self.disconnected
     }
 
+    pub fn is_abandoned(&self, line: &str) -> bool {
+        self.requests.is_abandoned(line)
+    }
+
     /// Takes the records of the move that the driver has just made.
     pub fn observe(&mut self, driver: &Driver, records: &[TraceRecord]) -> Vec<OutcomeKind> {
         let mut made =
@@ -124,7 +128,9 @@ impl Observer {
             TraceEvent::Command { command: Command::Ask { client, line, .. } } => {
                 return self.requests.make(*client, line);
             }
-            TraceEvent::Asked { client, request, .. } => return self.requests.send(*client, request),
+            TraceEvent::Asked { client, request, .. } => {
+                return self.requests.send(*client, request, made.driver.world().now());
+            }
             TraceEvent::Answered { client, request, response, .. } => {
                 return made.outcomes.extend(self.requests.answer(*client, request, response));
             }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use zebu_core::client::command_line;
 use zebu_core::error::ZkError;
 use zebu_core::sim::command::ClientId;
+use zebu_core::time::Instant;
 use zebu_core::typed::message::{ClientRequest, ClientResponse, Operation, Transaction};
 
 /// Oldest first.
@@ -18,6 +19,7 @@ struct OpenRequest {
     client: ClientId,
     request: ClientRequest,
     stage: Stage,
+    sent_at: Option<Instant>,
     /// Reads and refusals are a recipe's routine, so only its writes that reach no leader are news.
     is_of_recipe: bool,
 }
@@ -40,15 +42,16 @@ impl Requests {
         // The simulator has refused a line that is no request.
         if let Ok(request) = command_line::parse(line) {
             let request = ClientRequest::new(line.trim(), request);
-            self.0.push(OpenRequest { client, request, stage: Stage::Unsent, is_of_recipe: false });
+            self.0.push(OpenRequest { client, request, stage: Stage::Unsent, sent_at: None, is_of_recipe: false });
         }
     }
 
-    pub fn send(&mut self, client: ClientId, request: &ClientRequest) {
+    pub fn send(&mut self, client: ClientId, request: &ClientRequest, at: Instant) {
+        let (stage, sent_at) = (Stage::Sent, Some(at));
         if let Some(index) = self.find(client, Stage::Unsent, |open| open == request) {
-            self.0[index].stage = Stage::Sent;
+            (self.0[index].stage, self.0[index].sent_at) = (stage, sent_at);
         } else if is_write(request) {
-            self.0.push(OpenRequest { client, request: request.clone(), stage: Stage::Sent, is_of_recipe: true });
+            self.0.push(OpenRequest { client, request: request.clone(), stage, sent_at, is_of_recipe: true });
         }
     }
 
@@ -121,6 +124,10 @@ impl Requests {
         self.0.iter().any(|open| open.stage == Stage::Abandoned)
     }
 
+    pub fn is_abandoned(&self, line: &str) -> bool {
+        self.0.iter().any(|open| open.stage == Stage::Abandoned && *open.request.line == *line)
+    }
+
     /// The abandoned writes that no message can bring to a leader any more.
     pub fn take_unheard(&mut self, has_message: impl Fn(ClientId) -> bool) -> Vec<OutcomeKind> {
         let unheard = self.0.extract_if(.., |open| open.stage == Stage::Abandoned && !has_message(open.client));
@@ -135,7 +142,12 @@ impl Requests {
 impl OpenRequest {
     fn not_carried_out(self, why: Hindrance) -> Option<OutcomeKind> {
         let is_news = !self.is_of_recipe || why == Hindrance::NoLeader;
-        is_news.then_some(OutcomeKind::NotCarriedOut { client: self.client, request: self.request, why })
+        is_news.then_some(OutcomeKind::NotCarriedOut {
+            client: self.client,
+            request: self.request,
+            sent_at: self.sent_at,
+            why,
+        })
     }
 }
 

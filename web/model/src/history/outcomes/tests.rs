@@ -1,10 +1,11 @@
 //! The outcomes of the stories that a class is shown.
 
-use super::OutcomeKind;
+use super::{OutcomeKind, Write};
 use crate::history::driver::Driver;
 use crate::history::timeline::Timeline;
 use crate::settings::{free_setup, new_world};
 use std::time::Duration;
+use zebu_core::config::BrokenRule;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command};
 
@@ -66,14 +67,16 @@ impl Story {
 
 fn words(kind: &OutcomeKind) -> String {
     let ids = |ids: &[ServerId]| ids.iter().map(ServerId::to_string).collect::<String>();
-    let write = kind.write().map(|write| format!("{}'s {}", write.client.unwrap(), write.transaction.label()));
+    let author = |write: &Write| write.client.map_or("somebody".into(), |client| client.to_string());
+    let write = kind.write().map(|write| format!("{}'s {}", author(write), write.transaction.label()));
     let write = write.unwrap_or_default();
 
     match kind {
         OutcomeKind::Committed { .. } => format!("{write} is committed"),
         OutcomeKind::Waits { .. } => format!("{write} waits"),
+        OutcomeKind::Discarded { is_lost: true, .. } => format!("{write} is lost"),
         OutcomeKind::Discarded { holders, .. } => format!("{write} is discarded by {}", ids(holders)),
-        OutcomeKind::NotCarriedOut { client, request, why } => format!("{client}'s {}: {why:?}", request.line),
+        OutcomeKind::NotCarriedOut { client, request, why, .. } => format!("{client}'s {}: {why:?}", request.line),
         OutcomeKind::Answered { client, request, .. } => format!("{client}'s {} is answered", request.line),
         OutcomeKind::Survived { .. } => format!("{write} survives"),
         OutcomeKind::Elected { leader, .. } => format!("{leader} leads"),
@@ -293,4 +296,14 @@ fn two_equal_writes_have_an_outcome_each() {
     let mut told = story.after_seconds(5);
     told.retain(|outcome| outcome.starts_with("B's"));
     assert_eq!(told, ["B's /x=20 is committed", "B's set /x 20: NoLeader"]);
+}
+
+#[test]
+fn with_a_broken_rule_a_confirmed_write_is_lost_when_the_next_leader_lacks_it() {
+    let mut story = Story::new();
+    story.give(Command::Break { rule: Some(BrokenRule::CommitWithoutQuorum) });
+    story.give(Command::Partition { groups: vec![[1, 2, 3].map(ServerId).into(), [4, 5].map(ServerId).into()] });
+    story.ask(A, "set /x 20");
+    let told = story.after_seconds(5);
+    assert_eq!(told.iter().filter(|outcome| outcome.ends_with("/x=20 is lost")).count(), 1, "{told:?}");
 }

@@ -23,7 +23,7 @@ pub fn caption(t: &Texts, outcome: &OutcomeKind, need: usize, is_split: bool) ->
         OutcomeKind::Discarded { write, is_lost: true, .. } => of_write(Key::OutcomeLost, write, Key::OutcomeLostWhy),
         OutcomeKind::Discarded { write, .. } => of_write(Key::OutcomeDiscarded, write, Key::OutcomeDiscardedWhy),
         OutcomeKind::Survived { write, .. } => of_write(Key::OutcomeSurvived, write, Key::OutcomeSurvivedWhy),
-        OutcomeKind::NotCarriedOut { client, request, why } => not_carried_out(t, *client, request, *why),
+        OutcomeKind::NotCarriedOut { client, request, why, .. } => not_carried_out(t, *client, request, *why),
         OutcomeKind::Answered { client, request, response } => {
             let (client, request, response) = (*client, request.clone(), response.clone());
             of_event(TraceEvent::Answered { client, request, error: response.error(), response, zxid: None })

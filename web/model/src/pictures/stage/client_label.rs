@@ -44,8 +44,11 @@ impl Label {
             return Label { request: String::new(), result: t.t(key), class, is_mistaken };
         }
 
-        if let Some(label) = used_watch::label(scene, client).filter(|_| recipe.is_none() && is_idle(client)) {
-            return label;
+        if recipe.is_none()
+            && is_idle(client)
+            && let Some((request, result, class)) = used_watch::words(scene, client)
+        {
+            return Label { request, result, class, is_mistaken };
         }
         if let Some(label) = Label::after_session(scene, client) {
             return label;
@@ -254,8 +257,9 @@ fn fate(scene: &Scene<'_>, client: &ClientView, request: &ClientRequest) -> Opti
 
     let since = scene.outcomes.iter().rev().take_while(|outcome| outcome.moment >= asked.event);
     since.map(|outcome| &outcome.kind).find_map(|kind| {
-        if matches!(kind, OutcomeKind::NotCarriedOut { client: who, request: own, .. } if *who == client.id && own == request) {
-            return Some(Fate::NotCarriedOut);
+        // The client may have sent the same request before, and that one may end only now.
+        if let OutcomeKind::NotCarriedOut { client: who, request: own, sent_at, .. } = kind {
+            return (*who == client.id && own == request && *sent_at == Some(asked.at)).then_some(Fate::NotCarriedOut);
         }
 
         // An earlier write of the client may be decided only now.

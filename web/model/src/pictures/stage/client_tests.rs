@@ -310,3 +310,20 @@ fn a_request_that_has_to_wait_for_a_connection_is_told_when_it_is_made() {
     ask(&mut state, B, "set /price 20");
     assert_eq!(state.narrator().caption().text, "Client B has no server yet, so its request waits: set /price 20");
 }
+
+#[test]
+fn the_end_of_a_write_is_not_taken_for_that_of_its_repetition() {
+    let mut state = prepared(LAPTOP);
+    state.act(Action::Command(Command::Cut { from: ServerId(2), to: ServerId(5), both: true }));
+    ask(&mut state, B, "set /price 20");
+    step_until(&mut state, |state| state.view().clients[1].waiting.is_none() && state.view().clients[1].connected);
+
+    let before = state.view().servers[4].logged;
+    ask(&mut state, B, "set /price 20");
+    step_until(&mut state, |state| state.view().servers[4].logged > before);
+    for server in [1, 3, 4, 5] {
+        state.act(Action::Command(Command::Kill { server: ServerId(server) }));
+    }
+    wait(&mut state, 20);
+    assert_eq!(label(&state, B), "set /price 20|no answer: unknown to B");
+}
