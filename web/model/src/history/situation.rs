@@ -79,7 +79,11 @@ impl Situation {
 impl Standing {
     fn of(view: &WorldView, side: &Side, rule: &QuorumRule) -> Standing {
         let island = Island::new(view, &side.servers);
-        if island.is_electing(rule) {
+        // A server that is cut off from the leader votes too, but alone that is no election.
+        let voting = island.servers.iter().filter(|server| server.state == DisplayState::Looking);
+        let voting: Vec<ServerId> = voting.map(|server| server.id).collect();
+        let still_leads = island.leader.is_some_and(|leader| is_established(leader) && !leader.paused);
+        if island.is_electing(rule) && (!still_leads || rule.is_met(&voting, side.all_voters / 2 + 1)) {
             return Standing::Electing { is_first: view.servers.iter().all(|server| server.current == Epoch(0)) };
         }
 
