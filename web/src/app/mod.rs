@@ -40,6 +40,7 @@ use std::rc::Rc;
 use web_sys::Element;
 use yew::prelude::*;
 use zebu_lab_model::action::{Action, Dialog, Panel, TimeAction};
+use zebu_lab_model::drawing::text;
 use zebu_lab_model::frames::budget::FrameBudget;
 use zebu_lab_model::frames::schedule::{Part, RenderSchedule};
 use zebu_lab_model::lessons::progress::ANSWERS;
@@ -70,6 +71,9 @@ pub enum Msg {
 
 /// Milliseconds between two texts of the live region during playback.
 const SPEECH: f64 = 2500.0;
+
+/// In type sizes, the widest sentence of the first screen that fits into one line of a laptop.
+const LONG_SENTENCE: f64 = 36.0;
 
 pub struct App {
     state: State,
@@ -341,9 +345,10 @@ impl App {
 
     fn welcome_sentence(&self) -> Html {
         let Words { text, why } = self.current_caption();
+        let is_long = text::width(&text, 1.0) > LONG_SENTENCE;
         html! {
             <div class="welcome-sentence">
-                <p data-testid="welcome">{ self.state.texts.unbroken(&text) }</p>
+                <p class={is_long.then_some("is-long")} data-testid="welcome">{ self.state.texts.unbroken(&text) }</p>
                 if let Some(countdown) = self.state.narrator().countdown() {
                     { countdown_line(&countdown) }
                 } else {
