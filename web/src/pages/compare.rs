@@ -242,8 +242,8 @@ impl ComparePage {
             Action::Forward | Action::NextScenarioStep if self.side.place() >= 1.0 => self.shows_results = true,
             Action::Forward | Action::NextScenarioStep if self.side.is_playing() => _ = self.side.run_to_end(),
             Action::Forward | Action::NextScenarioStep => self.side.toggle(),
-            Action::PreviousScenarioStep if self.shows_results => self.shows_results = false,
-            Action::PreviousScenarioStep => _ = self.side.seek_place(0.0),
+            Action::Backward | Action::PreviousScenarioStep if self.shows_results => self.shows_results = false,
+            Action::Backward | Action::PreviousScenarioStep => _ = self.side.seek_place(0.0),
 
             Action::Select(ServerId(digit)) => self.choose(1, digit as usize - 1),
             Action::Open(dialog) => self.shows_help = dialog == Some(Dialog::Help),
