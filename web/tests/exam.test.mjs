@@ -41,7 +41,7 @@ test("Raft's figure 7 is answered and watched, and Back returns to it", async ()
   await lab.arrived();
   await lab.press('To the end');
   assert.equal((await lab.leader()).id, 3);
-  assert.match(await lab.text('note'), /lost: .*7:11–7:12/);
+  assert.match(await lab.text('note'), /discarded: .*7:11–7:12/);
 
   await lab.page.goBack();
   assert.equal(await log(lab, 2).inputValue(), '1 1 1 4');

@@ -117,7 +117,8 @@ test('a term explains itself to a pointer that comes to it, and not to one that 
 
   // Pages come and go under the pointer, until the first one is back.
   for (let presses = 0; presses < 5; presses += 1) await lab.key('PageDown');
-  for (let presses = 0; presses < 8; presses += 1) await lab.key('PageUp');
+  const firstNote = lab.page.getByTestId('note').filter({ hasText: first });
+  for (let presses = 0; presses < 8 && !(await firstNote.count()); presses += 1) await lab.key('PageUp');
   assert.equal(await lab.text('note'), first);
   await lab.page.locator('.caption .term:hover').waitFor();
   await painted(lab.page, 300);

@@ -29,7 +29,7 @@ for (const [input, [options, use]] of Object.entries(INPUTS)) {
     await choose('B', 'Watch');
     await says(lab, 'B', '10');
     await choose('A', 'Write');
-    await says(lab, 'B', 'notified: /price changed');
+    await says(lab, 'B', '/price changed: watch used up');
     await choose('B', 'Ephemeral');
     await says(lab, 'B', 'create -e /workers/b: done');
 

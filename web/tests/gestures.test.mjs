@@ -88,8 +88,9 @@ for (const [press, options] of [[mouse, LAPTOP], [finger, PHONE]]) {
   test(`with a ${press.name}, two presses write a value and one stops the leader`, async () => {
     const lab = await firstScreen();
     await press(lab, [await middle(lab, '.client-face')]);
+    const value = await lab.page.locator('.write-form').getByLabel('Value').inputValue();
     await press(lab, [await middle(lab, '.write-form .primary')]);
-    await written(lab, '/price', 'apple').waitFor();
+    await written(lab, '/price', value).waitFor();
 
     await lab.pause();
     await press(lab, [await middle(lab, '[aria-label="Stop server 5"] .power-face')]);

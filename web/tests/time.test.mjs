@@ -138,7 +138,7 @@ test('the timeline names outcomes, and the slider passes each event up to the en
   await lab.pressOften('One event forward', 40);
   const end = await moment(lab);
 
-  await lab.button('Go to: 10 committed').click();
+  await lab.button('Go to: /price=10 committed').click();
   const commit = await moment(lab);
   const place = Number(await lab.page.locator('.scrub').inputValue());
   assert.ok(commit < end && place > 500 && place < 950, `event ${commit} of ${end} is at ${place}`);
