@@ -30,8 +30,12 @@ pub(super) const WATCH: Figure = Figure {
 /// While A's watch is there, nothing has changed since its last read.
 fn has_skipped(turn: &Turn<'_>) -> Option<Sentence> {
     let facts = turn.now;
+    if !facts.is_watched {
+        return None;
+    }
+
     let was_read = |value: &str| facts.requests.iter().any(|request| request.is_read && request.value == value);
-    let skipped = facts.confirmed().find(|write| !was_read(&write.value)).filter(|_| facts.is_watched)?;
+    let skipped = facts.confirmed().find(|write| !was_read(&write.value))?;
     Some(about_price(facts, Key::FigureWatchSkipped).with("skipped", &skipped.value))
 }
 
@@ -201,12 +205,20 @@ fn has_learned(turn: &Turn<'_>) -> Option<Sentence> {
 }
 
 fn has_lost_lock(turn: &Turn<'_>) -> Option<Sentence> {
-    let client = believer(turn.now).filter(|_| turn.now.lock_owner == Some(B))?;
+    if turn.now.lock_owner != Some(B) {
+        return None;
+    }
+
+    let client = believer(turn.now)?;
     Some(Sentence::new(if client.is_paused { Key::FigureFencingBoth } else { Key::FigureFencingAwake }))
 }
 
 fn has_lock(turn: &Turn<'_>) -> Option<Sentence> {
-    let client = believer(turn.now).filter(|_| turn.now.lock_owner == Some(A))?;
+    if turn.now.lock_owner != Some(A) {
+        return None;
+    }
+
+    let client = believer(turn.now)?;
     Some(Sentence::new(if client.is_paused { Key::FigureFencingPaused } else { Key::FigureFencingHolds }))
 }
 
@@ -221,7 +233,11 @@ fn has_saved(facts: &Facts, client: ClientId) -> bool {
 
 /// What a client has sent to the seating plan in this turn.
 fn new_save<'a>(turn: &Turn<'a>, client: ClientId) -> Option<&'a Save> {
-    turn.now.plan.saves.last().filter(|_| turn.last == Some(Move::Save(client)))
+    if turn.last != Some(Move::Save(client)) {
+        return None;
+    }
+
+    turn.now.plan.saves.last()
 }
 
 fn fencing_hint(turn: &Turn<'_>) -> Option<Sentence> {

@@ -59,7 +59,11 @@ fn is_two_behind(facts: &Facts) -> bool {
 
 /// The reason is that of the vote itself. The figure shows neither epochs nor the entries of sessions.
 fn has_won(turn: &Turn<'_>) -> Option<Sentence> {
-    let winner = turn.now.leader().filter(|_| turn.has_new_leader())?.id;
+    if !turn.has_new_leader() {
+        return None;
+    }
+
+    let winner = turn.now.leader()?.id;
     let (loser, criterion) = turn.news.iter().find_map(|happening| match *happening {
         Happening::Yielded { server, to, by } if to == winner => Some((server, by)),
         _ => None,
@@ -83,7 +87,11 @@ fn has_joined(turn: &Turn<'_>) -> Option<Sentence> {
 }
 
 fn leads_without_two(turn: &Turn<'_>) -> Option<Sentence> {
-    let leader = turn.now.leader().filter(|_| is_two_behind(turn.now))?;
+    if !is_two_behind(turn.now) {
+        return None;
+    }
+
+    let leader = turn.now.leader()?;
     Some(about_missed(Key::FigureElectionBehind).with("s", &leader.id))
 }
 
