@@ -1,4 +1,4 @@
-//! `zebu snapshot dump`, `verify`, `diff` and `build`.
+//! `zebu snapshot dump`, `verify` and `diff`.
 
 use super::{CheckStatus, Failed, Part, end, files_among, line, location, progress, show, was_purged};
 use crate::cmd::cli::show::{acl_json, data_json};
@@ -6,15 +6,8 @@ use serde_json::{Value, json};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use zebu_protocol::disk::names::{self, Compression, DataFile};
-use zebu_protocol::id::Zxid;
 use zebu_protocol::tree::{Node, Tree};
-use zebu_server::store::backup::past_state::{Until, rebuild};
-use zebu_server::store::dir::Folders;
 use zebu_server::store::inspect::SnapshotFacts;
-use zebu_server::store::snapshots::compression::Compressor;
-use zebu_server::store::snapshots::write_tree;
-use zebu_server::support::files;
 use zebu_server::support::printable::printable;
 
 /// Print, check or compare snapshots of Zebu or Apache ZooKeeper, compressed or not.
@@ -56,32 +49,6 @@ enum Action {
         #[arg(long)]
         json: bool,
     },
-    /// Build a snapshot from the last snapshot and the log, and write it to standard output. Servers of earlier versions
-    /// run this command.
-    #[command(hide = true, alias = "fold")]
-    Build {
-        /// The name of the new snapshot's file.
-        #[arg(value_name = "NAME", value_parser = snapshot_name)]
-        name: (Zxid, Compression),
-        /// The directory with the snapshots.
-        #[arg(value_name = "SNAPSHOT_DIR")]
-        snapshots: PathBuf,
-        /// The directory with the transaction logs.
-        #[arg(value_name = "LOG_DIR")]
-        logs: PathBuf,
-        /// Don't compare the data with the digests in the log.
-        #[arg(long)]
-        ignore_digests: bool,
-    },
-}
-
-fn snapshot_name(name: &str) -> Result<(Zxid, Compression), String> {
-    match names::parse(name) {
-        Some(DataFile::Snapshot(zxid, compression)) => Ok((zxid, compression)),
-        _ => Err(format!(
-            "invalid snapshot name {name:?}: expected a name such as snapshot.100000001 or snapshot.100000001.gz"
-        )),
-    }
 }
 
 /// Runs it.
@@ -94,26 +61,7 @@ pub(super) fn execute(out: &mut dyn Write, args: Args) -> Result<CheckStatus, Fa
         Action::Dump { path, json } => dump(out, &path, json),
         Action::Verify { paths, json } => verify(out, &paths, json),
         Action::Diff { one, other, json } => diff(out, &one, &other, json),
-        Action::Build { name: (upto, compression), snapshots, logs, ignore_digests } => {
-            let state =
-                rebuild(&Folders { snapshots, logs }, Until::Zxid(upto), ignore_digests).map_err(|e| e.to_string())?;
-            write_frames(out, &state.tree, compression).map_err(|e| format!("can't write the snapshot: {e}"))?;
-            Ok(CheckStatus::Ok)
-        }
     }
-}
-
-/// Writes the zxid and the number of znodes, the pieces of the file, and an empty piece, each after its length.
-fn write_frames(out: &mut dyn Write, tree: &Tree, compression: Compression) -> std::io::Result<()> {
-    let mut file = Compressor::new(Vec::new(), compression)?;
-    write_tree(tree, &mut file)?;
-
-    let head = [tree.applied().0.to_be_bytes(), (tree.len() as u64).to_be_bytes()].concat();
-    for piece in [&head[..]].into_iter().chain(file.finish()?.chunks(files::AT_ONCE)).chain([&[][..]]) {
-        out.write_all(&(piece.len() as u32).to_be_bytes())?;
-        out.write_all(piece)?;
-    }
-    Ok(())
 }
 
 fn read(path: &Path) -> Result<SnapshotFacts, Failed> {
