@@ -176,8 +176,6 @@
 //! Items that are hidden from this documentation are internals or old names. A new driver doesn't need them.
 #![no_std]
 
-mod renamed;
-
 #[doc(inline)]
 pub use zebu_client::{client, recipe};
 #[doc(inline)]
@@ -194,7 +192,3 @@ pub use zebu_sim::exhaustive;
 pub use zebu_sim::typed;
 #[doc(inline)]
 pub use zebu_sim::{compare, explore, scenario, shrink, sim, stream};
-
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use renamed::{link, note, service, trace};

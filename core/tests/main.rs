@@ -9,7 +9,6 @@ mod faults;
 mod leases;
 mod member_changes;
 mod model;
-mod old_names;
 mod operator;
 mod origin;
 mod protocol_comparison;

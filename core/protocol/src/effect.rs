@@ -292,11 +292,6 @@ impl Effects {
         }
     }
 
-    #[deprecated(note = "renamed to `report`")]
-    pub fn note(&mut self, note: impl FnOnce() -> ProtocolEvent) {
-        self.report(note);
-    }
-
     /// Takes the effects out in order and keeps the buffer.
     pub fn drain(&mut self) -> impl Iterator<Item = Effect> + '_ {
         // Free the memory of an unusually large step. A learner that catches up has an effect for each transaction.
@@ -335,8 +330,3 @@ pub enum HistoryRequest {
         upto: Zxid,
     },
 }
-
-#[deprecated(note = "renamed to `CloseReason`")]
-pub type LinkClose = CloseReason;
-#[deprecated(note = "renamed to `ToClient`")]
-pub type ToLink = ToClient;

@@ -129,14 +129,6 @@ macro_rules! debug_as_shown {
 }
 debug_as_shown!(ServerId, Epoch, SessionId, Zxid, ConnId, ClientConnId);
 
-#[deprecated(note = "renamed to `ClientConnId`")]
-pub type LinkId = ClientConnId;
-pub use constructors::*;
-/// The type alias above doesn't let old code write `LinkId(1)`. This re-export does.
-mod constructors {
-    pub use crate::id::ClientConnId as LinkId;
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,4 +1,4 @@
-//! Finds out which modules of a crate use which others. Test modules and the old names in `renamed.rs` don't count.
+//! Finds out which modules of a crate use which others. Test modules don't count.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::Peekable;
@@ -26,7 +26,7 @@ impl Imports {
     pub fn add(&mut self, file: &str, text: &str) -> Result<()> {
         let mut module: Path = file.trim_end_matches(".rs").split('/').map(str::to_owned).collect();
         module.pop_if(|name| ["mod", "lib", "main"].contains(&name.as_str()));
-        if module.iter().any(|name| name.ends_with("tests") || name == "renamed") {
+        if module.iter().any(|name| name.ends_with("tests")) {
             return Ok(());
         }
 

@@ -10,7 +10,6 @@ mod hosts;
 #[doc(hidden)]
 pub mod operation;
 pub mod quota;
-mod renamed;
 mod sasl;
 mod session;
 mod watches;
@@ -19,8 +18,6 @@ pub use auth::Credential;
 pub use chroot::Chroot;
 pub use connector::{Answer, ClientState, ConnectError, Connector, ConnectorOutput, RequestError, RequestId};
 pub use hosts::{ConnectString, DEFAULT_PORT, HostError, HostPort, Rotation};
-#[doc(hidden)]
-pub use renamed::*;
 pub use sasl::SaslUser;
 pub use session::{Client, ClientError, ClientEvent, ClientOutput, Ending};
 pub use watches::WatchKind;

@@ -16,7 +16,6 @@ mod machine;
 mod membership;
 mod naming;
 mod queue;
-mod renamed;
 mod sequential_lock;
 mod single_node_lock;
 mod spec;
@@ -27,8 +26,6 @@ mod tests;
 
 pub use event::{Event, Loss};
 pub use machine::State;
-#[doc(hidden)]
-pub use renamed::*;
 pub use spec::{Kind, RecipeCommand, Spec, SpecError};
 
 use crate::client::{Ending, RequestError};
@@ -302,11 +299,6 @@ impl Recipe {
             self.machine.get_mut().on_command(&mut self.ctx, command);
         }
         self.proceed(out);
-    }
-
-    #[deprecated(note = "renamed to `command`")]
-    pub fn order(&mut self, now: Instant, order: &RecipeCommand, out: &mut Vec<Output>) {
-        self.command(now, order, out);
     }
 
     /// When [`Recipe::on_time`] has something to do.

@@ -10,7 +10,6 @@ mod digest_hash;
 pub mod digest_md5;
 mod grants;
 pub mod ip;
-mod renamed;
 pub mod sasl;
 pub mod x509;
 
@@ -18,8 +17,6 @@ pub use acl_cache::AclCache;
 pub use charset::Charset;
 pub use digest_hash::DigestHash;
 pub(crate) use grants::Grants;
-#[doc(hidden)]
-pub use renamed::*;
 
 use crate::collections::BTreeSet;
 use crate::config::AccessRules;
@@ -264,11 +261,6 @@ fn entry_len(id: &Id) -> usize {
 /// is required.
 pub fn may_be_served(rules: &AccessRules, ids: &[Id]) -> bool {
     rules.enforced.is_empty() || ids.iter().any(|id| rules.enforced.contains(&id.scheme))
-}
-
-#[deprecated(note = "renamed to `may_be_served`")]
-pub fn is_welcome(rules: &AccessRules, ids: &[Id]) -> bool {
-    may_be_served(rules, ids)
 }
 
 #[cfg(test)]

@@ -139,11 +139,6 @@ impl ClientConn {
         self
     }
 
-    #[deprecated(note = "renamed to `with_rules`")]
-    pub fn under(self, rules: Arc<AccessRules>) -> ClientConn {
-        self.with_rules(rules)
-    }
-
     /// Sets a hash function that replaces the algorithm in [`AccessRules::digest`].
     pub fn with_digest_hash(mut self, hash: Option<auth::DigestHash>) -> ClientConn {
         self.digest_hash = hash;
@@ -154,11 +149,6 @@ impl ClientConn {
     pub fn with_sasl(mut self, nonce: &[u8; digest_md5::NONCE_SIZE]) -> ClientConn {
         self.sasl = Some(Box::new(digest_md5::Server::new(nonce)));
         self
-    }
-
-    #[deprecated(note = "renamed to `with_sasl`")]
-    pub fn challenging(self, nonce: &[u8; digest_md5::NONCE_SIZE]) -> ClientConn {
-        self.with_sasl(nonce)
     }
 
     /// The number of the connection.
@@ -252,11 +242,6 @@ impl ClientConn {
         }
         self.refuse(header.xid, ZkError::ThrottledOp, out);
         true
-    }
-
-    #[deprecated(note = "renamed to `reject_late`")]
-    pub fn refuse_late(&mut self, frame: &Bytes, out: &mut Vec<ClientConnEffect>) -> bool {
-        self.reject_late(frame, out)
     }
 
     /// Whether the connection ends after the reply to its last request.

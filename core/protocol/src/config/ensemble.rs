@@ -339,11 +339,6 @@ impl Ensemble {
         })
     }
 
-    #[deprecated(note = "renamed to `has_unique_addresses`")]
-    pub fn has_places_of_its_own(&self) -> bool {
-        self.has_unique_addresses()
-    }
-
     /// This configuration with another version.
     pub fn with_version(self, version: i64) -> Ensemble {
         Ensemble { version, ..self }

@@ -18,10 +18,6 @@ pub use service::{ContainerRules, LocalSessions, OwnerKinds, ServiceRules};
 #[doc(hidden)]
 pub use member_spec::{ClientSpec, MemberSpec};
 
-// The old name.
-#[doc(hidden)]
-pub use self::MAX_ID as LARGEST_ID;
-
 use crate::id::ServerId;
 use alloc::sync::Arc;
 use core::time::Duration;

@@ -38,11 +38,6 @@ impl SessionIds {
         (session.0 as u64) >> SERVER_SHIFT == (self.server.0 as u64) & 0xff
     }
 
-    #[deprecated(note = "renamed to `are_from_here`")]
-    pub const fn are_of(&self, session: SessionId) -> bool {
-        self.are_from_here(session)
-    }
-
     /// A new id.
     pub const fn make(&mut self) -> SessionId {
         const SERVER_BYTE: i64 = -1 << SERVER_SHIFT;
@@ -202,11 +197,6 @@ impl SessionTracker {
         }
     }
 
-    #[deprecated(note = "renamed to `restart_timeout`")]
-    pub fn live_on(&mut self, session: SessionId, now: Instant) {
-        self.restart_timeout(session, now);
-    }
-
     fn change_bucket(&mut self, session: SessionId, from: u64, to: u64) {
         self.leave_bucket(session, from);
         self.buckets.entry(to).or_default().insert(session);
@@ -320,11 +310,6 @@ impl SessionTracker {
             tracked.owner = Some(owner);
         }
         self.touch(session, timeout_ms, owner, now)
-    }
-
-    #[deprecated(note = "renamed to `resume`")]
-    pub fn take_up(&mut self, session: SessionId, timeout_ms: i32, owner: Owner, now: Instant) -> bool {
-        self.resume(session, timeout_ms, owner, now)
     }
 
     /// When a session expires unless it is heard from.

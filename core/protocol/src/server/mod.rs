@@ -26,7 +26,6 @@ mod proposal_buffer;
 mod proposals;
 pub mod read_store;
 mod refusals;
-mod renamed;
 mod replies;
 mod requests;
 #[doc(hidden)]
@@ -59,8 +58,6 @@ use bytes::Bytes;
 use context::Context;
 pub use read_store::{ReadStore, Unshared};
 pub use refusals::RefusedWrites;
-#[doc(hidden)]
-pub use renamed::*;
 use service::Service;
 use state_machine::ServiceStateMachine;
 
@@ -319,19 +316,9 @@ impl<R: ReadStore> Server<R> {
         &self.store
     }
 
-    #[deprecated(note = "renamed to `store`")]
-    pub fn side(&self) -> &R {
-        self.store()
-    }
-
     /// The tree and the watches, for answering reads.
     pub fn store_mut(&mut self) -> &mut R {
         &mut self.store
-    }
-
-    #[deprecated(note = "renamed to `store_mut`")]
-    pub fn side_mut(&mut self) -> &mut R {
-        self.store_mut()
     }
 
     /// The consensus part.

@@ -46,11 +46,6 @@ impl Tree {
         self.containers_ttl.len()
     }
 
-    #[deprecated(note = "renamed to `containers_ttl`")]
-    pub fn unattended(&self, after: Option<&str>) -> impl Iterator<Item = (&Arc<str>, &Node)> {
-        self.containers_ttl(after)
-    }
-
     /// How this tree decodes the stored owners of its znodes.
     pub fn owner_kinds(&self) -> OwnerKinds {
         self.kinds

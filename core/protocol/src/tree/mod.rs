@@ -49,8 +49,6 @@ pub use defragmentation::Defragmentation;
 pub use digest_check::{DigestCheck, DigestMismatch};
 pub use digest_log::DigestLog;
 pub use loader::TreeLoader;
-#[allow(deprecated)]
-pub use node::Keeper;
 pub use node::{Node, NodeKind, OwnerKinds};
 pub use quota::Quota;
 pub use snapshot_error::SnapshotError;
@@ -276,11 +274,6 @@ impl Tree {
     /// The names of a node's children, in order.
     pub fn children(&self, path: &str) -> Option<impl Iterator<Item = &str>> {
         self.get(path).map(|node| node.children().iter())
-    }
-
-    #[deprecated(note = "use `walk`, or `ReadState::count`, which can count in steps")]
-    pub fn count_below(&self, path: &str) -> usize {
-        Walk::below(self, path::key(path)).count().saturating_sub(1)
     }
 
     /// All nodes with their paths, parents before children, siblings in order.

@@ -17,7 +17,6 @@ use alloc::boxed::Box;
 use alloc::sync::Arc;
 use bytes::Bytes;
 use core::mem;
-use once_cell::race::OnceBox;
 
 /// The stored owner of a container.
 const CONTAINER: i64 = i64::MIN;
@@ -62,11 +61,6 @@ impl NodeKind {
     /// Whether the leader deletes the znode when it is no longer used.
     pub const fn is_container_or_ttl(self) -> bool {
         matches!(self, NodeKind::Container | NodeKind::Ttl(_))
-    }
-
-    #[deprecated(note = "renamed to `is_container_or_ttl`")]
-    pub const fn is_unattended(self) -> bool {
-        self.is_container_or_ttl()
     }
 
     /// Encodes the kind as a stored owner.
@@ -141,9 +135,6 @@ pub struct Node {
     /// How the stored owner is decoded. Copied from the tree, so that a node can compute its own Stat.
     kinds: OwnerKinds,
     extra: Option<Box<Extra>>,
-    /// The deprecated [`Node::data`] and [`Node::persisted`] return references to these copies. Empty unless one of
-    /// them was called.
-    copies: OnceBox<(Option<Bytes>, StatPersisted)>,
 }
 
 /// Where the data of a node is.
@@ -188,7 +179,6 @@ impl Node {
             acl,
             kinds,
             extra: None,
-            copies: OnceBox::new(),
         };
         node.place_data(path, data);
         node.put_stat(&stat);
@@ -258,20 +248,6 @@ impl Node {
         self.data_slice().map_or(0, <[u8]>::len)
     }
 
-    #[deprecated(note = "use `data_slice` or `data_now`, which don't keep a copy in the node")]
-    pub fn data(&self) -> Option<&Bytes> {
-        self.copies().0.as_ref()
-    }
-
-    #[deprecated(note = "use `stored_stat`, which doesn't keep a copy in the node")]
-    pub fn persisted(&self) -> &StatPersisted {
-        &self.copies().1
-    }
-
-    fn copies(&self) -> &(Option<Bytes>, StatPersisted) {
-        self.copies.get_or_init(|| Box::new((self.data_now(), self.stored_stat())))
-    }
-
     /// The key of its ACL.
     pub fn acl_key(&self) -> i64 {
         self.acl
@@ -318,11 +294,6 @@ impl Node {
     /// Its kind.
     pub fn kind(&self) -> NodeKind {
         NodeKind::from_owner(self.extra.as_ref().map_or(0, |extra| extra.owner), self.kinds)
-    }
-
-    #[deprecated(note = "renamed to `kind`")]
-    pub fn keeper(&self) -> NodeKind {
-        self.kind()
     }
 
     /// Sets how the stored owner is decoded. That may change the result of `kind`.
@@ -426,7 +397,6 @@ impl Node {
             extra.aversion = aversion;
             extra.owner = ephemeral_owner;
         }
-        self.copies = OnceBox::new();
     }
 
     /// Replaces the data of this node, which is at `path`, and changes its Stat. Returns the change of the digest.
@@ -575,24 +545,20 @@ impl Node {
     }
 }
 
-#[deprecated(note = "renamed to `NodeKind`")]
-pub type Keeper = NodeKind;
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[cfg(target_pointer_width = "64")]
     #[test]
-    fn a_small_znode_needs_80_bytes_and_one_allocation() {
+    fn a_small_znode_needs_72_bytes_and_one_allocation() {
         let stat = stat_of_new(Zxid(5), 7, NodeKind::Persistent);
         let mut node = Node::new("/a", Some(&alloc::vec![1; 100].into()), 1, stat, OwnerKinds::Plain);
         node.set_data("/a", Some(&alloc::vec![2; 255].into()), |stat| data_set(stat, 1, Zxid(6), 8));
-        assert_eq!((size_of::<Node>(), node.bytes.len(), node.extra.is_none()), (80, 257, true));
+        assert_eq!((size_of::<Node>(), node.bytes.len(), node.extra.is_none()), (72, 257, true));
     }
 
     #[test]
-    #[expect(deprecated, reason = "the old methods must return the same")]
     fn data_of_any_length_replaces_data_of_any_length() {
         let lengths = [None, Some(0), Some(1), Some(255), Some(256), Some(COPY_BELOW)];
         let data = |length: Option<usize>, byte: u8| length.map(|length| Bytes::from(alloc::vec![byte; length]));
@@ -600,13 +566,13 @@ mod tests {
         {
             let mut stat = stat_of_new(Zxid(5), 7, NodeKind::Persistent);
             let mut node = Node::new("/é", first.as_ref(), 1, stat, OwnerKinds::Plain);
-            assert_eq!((node.data(), node.persisted()), (first.as_ref(), &stat));
+            assert_eq!((node.data_now(), node.stored_stat()), (first.clone(), stat));
             let before = Sum::of_node("/é", first.as_deref(), &stat);
             data_set(&mut stat, 1, Zxid(6), 8);
             let moved = node.set_data("/é", second.as_ref(), |own| *own = stat);
             assert_eq!([before + moved, node.sum()], [Sum::of_node("/é", second.as_deref(), &stat); 2]);
             assert_eq!((node.path(), node.data_slice(), node.data_now()), ("/é", second.as_deref(), second.clone()));
-            assert_eq!((node.data(), node.persisted(), node.stored_stat()), (second.as_ref(), &stat, stat));
+            assert_eq!(node.stored_stat(), stat);
             assert_eq!(node.digest(), digest::of_node(digest::of_content("/é", second.as_deref()), &stat));
 
             let before = node.sum();

@@ -14,10 +14,6 @@
 //! asks for a snapshot instead. A reconfiguration in the tree counts as proposed until a leader says that it is
 //! committed.
 
-// The old name.
-#[doc(hidden)]
-pub use self::MAX_TAIL as TAIL_MAX;
-
 use super::{DigestCheck, DigestMismatch, Tree};
 use crate::collections::BTreeSet;
 use crate::id::Zxid;

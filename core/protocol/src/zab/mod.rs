@@ -46,7 +46,6 @@ mod extras;
 pub mod history;
 pub mod leader;
 pub mod learner;
-mod renamed;
 mod role_change;
 mod service;
 mod state;
@@ -86,8 +85,6 @@ use extras::short_servers::Shortages;
 use history::History;
 use leader::Leader;
 use learner::Learner;
-#[doc(hidden)]
-pub use renamed::*;
 pub use state::{PeerEvent, PeerState, RoleOutcome, StateMachine, StepContext};
 
 /// The most connections to the quorum port that may wait until this server leads.

@@ -95,11 +95,6 @@ impl Peer {
         }
     }
 
-    #[deprecated(note = "renamed to `set_session_timeout`")]
-    pub fn retime(&mut self, session: SessionId, timeout_ms: i32) {
-        self.set_session_timeout(session, timeout_ms);
-    }
-
     /// Takes the events for the service since the last call.
     pub fn take_events(&mut self) -> Vec<PeerEvent> {
         core::mem::take(&mut self.events)

@@ -15,11 +15,6 @@ impl Peer {
         &self.state
     }
 
-    #[deprecated(note = "renamed to `state`")]
-    pub fn ground(&self) -> &PeerState {
-        self.state()
-    }
-
     /// The committed and the proposed configuration.
     pub fn members(&self) -> &Membership {
         &self.state.members

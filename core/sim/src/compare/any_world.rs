@@ -227,11 +227,6 @@ impl AnyWorld {
         }
     }
 
-    #[deprecated(note = "renamed to `active_faults`")]
-    pub fn troubles(&self) -> ActiveFaults {
-        self.active_faults()
-    }
-
     /// The state of all servers in one line.
     pub fn summary(&self) -> String {
         either!(self, w => w.summary())

@@ -25,7 +25,6 @@ mod paxos;
 mod raft;
 mod raft_invariants;
 mod raft_messages;
-mod renamed;
 mod three_phase;
 mod two_phase;
 mod view;
@@ -41,14 +40,8 @@ mod tests;
 
 pub use any_world::AnyWorld;
 pub use outcome::RequestOutcome;
-#[doc(hidden)]
-pub use renamed::*;
 pub use world::World;
 pub use write_cost::WriteCost;
-
-// The old name.
-#[doc(hidden)]
-pub use self::RequestOutcome as Outcome;
 
 /// The scenarios that show the same crash with six protocols, in the order in which the lab shows them.
 pub const SAME_CRASH: [&str; 6] =

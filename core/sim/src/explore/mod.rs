@@ -36,7 +36,3 @@ pub use role::{AnyServer, Article, Mention, Role};
 pub use side_by_side::{SharedLine, side_by_side};
 pub use situation::{RESTART_MS, RestartOrder, Scope, Situation};
 pub use trial::{Stop, TrialOutcome};
-
-// The old name.
-#[doc(hidden)]
-pub use self::TrialOutcome as Outcome;

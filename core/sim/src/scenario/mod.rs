@@ -15,7 +15,6 @@ mod locator;
 mod player;
 mod recipes;
 mod released;
-mod renamed;
 mod run;
 mod setup;
 mod teaching;
@@ -28,8 +27,6 @@ pub use locator::{Locator, Moves};
 pub use player::{EarlierRules, Player, Progress, ScenarioError};
 pub use recipes::{ClientAction, RecipeCondition};
 pub use released::{ConversionError, Extras, Scenario, Step, StepAction};
-#[doc(hidden)]
-pub use renamed::*;
 pub use run::{Run, RunAction, RunStep};
 pub use setup::Setup;
 pub use teaching::{AllowedFault, Challenge, Question, Textbook};

@@ -98,11 +98,6 @@ impl World {
         self.cluster.cx.options.client_reach = reach;
     }
 
-    #[deprecated(note = "renamed to `enable_model`")]
-    pub fn watch_with_model(&mut self) {
-        self.enable_model();
-    }
-
     /// The trace records since the last call, if [`WorldSpec::trace`](crate::sim::WorldSpec::trace) is set.
     pub fn trace(&mut self) -> Vec<crate::sim::trace::TraceRecord> {
         released(self.typed_trace())

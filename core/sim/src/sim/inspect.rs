@@ -80,11 +80,6 @@ impl World {
         }
     }
 
-    #[deprecated(note = "renamed to `active_faults`")]
-    pub fn troubles(&self) -> ActiveFaults {
-        self.active_faults()
-    }
-
     /// What the clients of the deployment have experienced, once its load has begun.
     pub fn measurements(&self) -> Option<&Measurements> {
         self.cluster.clients.measurements()

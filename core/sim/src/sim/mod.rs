@@ -54,7 +54,6 @@ mod process;
 mod published_bug;
 mod queue;
 mod released_view;
-mod renamed;
 pub(crate) mod rule;
 mod running_snapshot;
 mod servers;
@@ -73,8 +72,6 @@ mod workload;
 
 pub use command::CommandError;
 pub use published_bug::PublishedBug;
-#[doc(hidden)]
-pub use renamed::*;
 pub use spec::WorldSpec;
 
 use crate::sim::cluster::Cluster;

@@ -22,7 +22,3 @@ pub use zebu_stream::{
     Annex, Decoder, ExtendedStep, Flights, FormatError, Header, InFlight, Item, LOG_ENTRIES, Observation, Presence,
     Record, Sample, ServerMessage, ServerState, ServerStep, Source, Summary, Traffic, Unread, VERSION, begin,
 };
-
-// The old names.
-#[doc(hidden)]
-pub use self::{ServerMessage as Message, ServerStep as Step};

@@ -19,7 +19,7 @@ use zebu_core::shrink::Search;
 use zebu_core::sim::PublishedBug;
 use zebu_core::sim::fault::{FailureMode, FailureModes};
 use zebu_core::sim::model::Counts;
-use zebu_core::sim::sweep::{Outcome, Sweep, SweepOptions};
+use zebu_core::sim::sweep::{SeedOutcome, Sweep, SweepOptions};
 
 /// Simulate ensembles under random faults and check the protocol's invariants after every event.
 #[derive(Debug, clap::Args)]
@@ -183,7 +183,7 @@ fn published_bug(name: &str) -> Result<PublishedBug, String> {
 }
 
 /// The outcome of a seed, or the message of a panic.
-type SeedResult = Result<Outcome, String>;
+type SeedResult = Result<SeedOutcome, String>;
 
 /// Runs the seeds. The exit code is 1 if a rule was broken.
 pub fn run(args: Args) -> ExitCode {
@@ -263,7 +263,7 @@ fn one(seed: u64, sweep: &Sweep, args: &Args) -> ExitCode {
         guarded(seed, sweep)
     };
     match &outcome {
-        Ok(Outcome { violation: None, events, committed, simulated, .. }) => {
+        Ok(SeedOutcome { violation: None, events, committed, simulated, .. }) => {
             say!(
                 "seed {seed}: no rule broken in {events} events, {:.1} simulated seconds, {committed} transactions",
                 simulated.as_secs_f64()
@@ -347,7 +347,7 @@ fn work(sweep: &Sweep, args: &Args, totals: &Totals) {
             *totals.model.lock().unwrap_or_else(PoisonError::into_inner) += outcome.model;
         }
         totals.done.fetch_add(1, Ordering::Relaxed);
-        if !matches!(&outcome, Ok(Outcome { violation: None, .. })) {
+        if !matches!(&outcome, Ok(SeedOutcome { violation: None, .. })) {
             totals.failed.lock().unwrap_or_else(PoisonError::into_inner).insert(seed, outcome);
             totals.stop.store(true, Ordering::Relaxed);
         }
@@ -425,7 +425,7 @@ fn failure_point(seed: u64, sweep: &Sweep) -> Option<FailurePoint> {
 /// Prints which rule a seed broke, its link to the lab, its reduced run, and the command that reproduces it.
 fn report(seed: u64, outcome: &SeedResult, sweep: &Sweep, args: &Args) {
     match outcome {
-        Ok(Outcome { violation: Some((rule, why)), .. }) => {
+        Ok(SeedOutcome { violation: Some((rule, why)), .. }) => {
             say!("seed {seed} breaks a rule: {}", rule.text());
             say!("  {why}");
         }

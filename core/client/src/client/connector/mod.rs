@@ -247,11 +247,6 @@ impl Connector {
         }
     }
 
-    #[deprecated(note = "renamed to `state`")]
-    pub fn standing(&self) -> ClientState {
-        self.state()
-    }
-
     /// The server that it is connected to, or connecting to.
     pub fn host(&self) -> Option<&HostPort> {
         self.rotation.current()
@@ -266,11 +261,6 @@ impl Connector {
     /// Like [`Connector::ask`], but with paths outside the chroot.
     pub fn ask_outside_chroot(&mut self, now: Instant, request: Request, out: &mut Vec<ConnectorOutput>) -> RequestId {
         self.put(now, request, false, out)
-    }
-
-    #[deprecated(note = "renamed to `ask_outside_chroot`")]
-    pub fn ask_beside(&mut self, now: Instant, request: Request, out: &mut Vec<ConnectorOutput>) -> RequestId {
-        self.ask_outside_chroot(now, request, out)
     }
 
     fn put(&mut self, now: Instant, request: Request, rooted: bool, out: &mut Vec<ConnectorOutput>) -> RequestId {

@@ -342,16 +342,6 @@ impl Client {
         self.send_request(now, request, false, out)
     }
 
-    #[deprecated(note = "renamed to `ask_outside_chroot`")]
-    pub fn ask_beside(
-        &mut self,
-        now: Instant,
-        request: Request,
-        out: &mut Vec<ClientOutput>,
-    ) -> Result<i32, ClientError> {
-        self.ask_outside_chroot(now, request, out)
-    }
-
     fn send_request(
         &mut self,
         now: Instant,

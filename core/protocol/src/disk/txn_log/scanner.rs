@@ -270,11 +270,6 @@ impl<S: LogSource> LogScanner<S> {
         true
     }
 
-    #[deprecated(note = "renamed to `skip_damage`")]
-    pub fn go_on(&mut self) -> bool {
-        self.skip_damage()
-    }
-
     /// The position up to which the file was certainly synced, according to the part read so far. `None` if the file
     /// has no marks, like those of Apache's server.
     pub fn synced(&self) -> Option<usize> {

@@ -1,9 +1,6 @@
 //! Answers reads from the data tree of this server, and sets the watches that they ask for. A driver calls `ReadState`
 //! for each `ClientConnEffect::Read`. The server applies committed transactions through it, which fires the watches.
 
-// The old name of `MAX_MULTI_READ`, so that programs that use it still compile.
-#[doc(hidden)]
-pub use self::MAX_MULTI_READ as MULTI_READ_MAX;
 pub use crate::wire::client::Member;
 
 use super::count::Count;
@@ -456,11 +453,6 @@ pub const fn changes_watches(request: &Request) -> bool {
             | Request::AddWatch { .. }
             | Request::RemoveWatches { .. }
     )
-}
-
-#[deprecated(note = "renamed to `changes_watches`")]
-pub const fn moves_watches(request: &Request) -> bool {
-    changes_watches(request)
 }
 
 #[cfg(test)]

@@ -321,11 +321,6 @@ impl WatchRegistry {
         removed
     }
 
-    #[deprecated(note = "renamed to `remove_conn`")]
-    pub fn remove_link(&mut self, conn: ClientConnId) {
-        self.remove_conn(conn);
-    }
-
     /// Fires the watches for a change, and appends the events to `fired`, in order of the connections. One-shot watches
     /// are removed. A connection gets one event per change, whatever watches it has. A client that may not read the
     /// znode gets no event, as since ZooKeeper 3.8.4, but still loses its one-shot watch.
@@ -408,11 +403,6 @@ impl WatchRegistry {
     /// The number of connections with watches.
     pub fn conns(&self) -> usize {
         self.watchers.len()
-    }
-
-    #[deprecated(note = "renamed to `conns`")]
-    pub fn links(&self) -> usize {
-        self.conns()
     }
 
     /// The watches that Apache's table of data watches would contain, in order of connection and path. Apache's `wchs`,

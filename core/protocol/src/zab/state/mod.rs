@@ -238,11 +238,6 @@ impl PeerState {
         self.synced >= self.last_lsn
     }
 
-    #[deprecated(note = "renamed to `is_all_synced`")]
-    pub fn is_settled(&self) -> bool {
-        self.is_all_synced()
-    }
-
     /// The end of the durable part of the history.
     pub fn durable(&self) -> Zxid {
         self.history.durable(self.synced)

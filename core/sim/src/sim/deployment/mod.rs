@@ -19,7 +19,3 @@ pub use validation::{DeploymentError, MAX_CLIENTS, MAX_SERVERS, MAX_SITES, SESSI
 pub(super) use world::Deployed;
 #[doc(inline)]
 pub use zebu_stream::Timeouts;
-
-// The old names.
-#[doc(hidden)]
-pub use self::{MAX_CLIENTS as MOST_CLIENTS, MAX_SERVERS as MOST_SERVERS, MAX_SITES as MOST_SITES};

@@ -25,7 +25,3 @@ pub use crate::sim::command::fault::{
 };
 pub use failure_mode::{FailureMode, FailureModes};
 pub use random::{RandomFaults, bound, draw_spec};
-
-// The old names.
-#[doc(hidden)]
-pub use self::{MAX_DURATION_MS as LONGEST_MS, MAX_RULES as MOST_RULES};

@@ -11,10 +11,6 @@ pub(in crate::sim) mod reconfig;
 mod shortages;
 mod variation;
 
-// The old name.
-#[doc(hidden)]
-pub use self::SeedOutcome as Outcome;
-
 use crate::sim::World;
 use crate::sim::fault::{FailureMode, FailureModes, draw_spec, schedule};
 use crate::sim::model::Counts;

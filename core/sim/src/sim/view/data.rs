@@ -3,10 +3,6 @@
 //!
 //! [`WorldView`]: crate::sim::view::WorldView
 
-// The old name.
-#[doc(hidden)]
-pub use self::MAX_LISTED as LISTED_MAX;
-
 use crate::sim::World;
 use crate::sim::view::{ZnodeView, selection};
 use alloc::string::String;

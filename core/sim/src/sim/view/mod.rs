@@ -5,15 +5,12 @@
 
 pub mod data;
 pub mod protocol;
-mod renamed;
 mod selection;
 
 use crate::sim::spec::ElectionTimeout;
 use crate::sim::view::protocol::{Fact, Role, Stage};
 use alloc::string::String;
 use alloc::vec::Vec;
-#[doc(hidden)]
-pub use renamed::*;
 use serde::{Deserialize, Serialize};
 use zebu_protocol::config::MemberKind;
 use zebu_protocol::id::{Epoch, ServerId, SessionId, Zxid};
