@@ -2,7 +2,6 @@
 
 mod apache_bytes;
 mod codec_properties;
-mod conversions;
 mod elections;
 mod failures;
 mod faults;

@@ -7,9 +7,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use zebu_core::compare::AnyWorld;
-use zebu_core::edition::Edition;
 use zebu_core::id::ServerId;
-use zebu_core::scenario::{Extras, Player, Progress, Run, RunAction, Scenario};
+use zebu_core::scenario::{Player, Progress, Run, RunAction, RunStep, Setup, Text};
 use zebu_core::sim::command::Command;
 use zebu_core::sim::{World, WorldSpec};
 
@@ -42,15 +41,6 @@ pub fn lesson(name: &str) -> Run {
 
 pub fn lessons() -> Vec<Run> {
     lesson_names().iter().map(|name| lesson(name)).collect()
-}
-
-/// A lesson in the released type, which lacks two fields. Unlike [`lesson`], this doesn't fill in a missing language.
-fn released_scenario(name: &str) -> Scenario {
-    let mut fields: serde_json::Map<_, _> = serde_json::from_str(&lesson_text(name)).unwrap();
-    fields.remove("bug");
-    fields.remove("clients_stay");
-
-    serde_json::from_value(fields.into()).unwrap_or_else(|error| panic!("{name} is not a scenario: {error}"))
 }
 
 /// Runs to the end and returns the digest of the trace.
@@ -130,20 +120,21 @@ fn no_client_crosses_a_partition() {
 
 #[test]
 fn a_scenario_can_be_written_and_read_again() {
-    for name in lesson_names() {
-        let scenario = released_scenario(&name);
-        let text = serde_json::to_string(&scenario).unwrap();
-        assert_eq!(serde_json::from_str::<Scenario>(&text).unwrap(), scenario);
+    for lesson in lessons() {
+        let text = zebu_scenario_file::write(&lesson).to_string();
+        assert_eq!(zebu_scenario_file::read_bundled(&text).unwrap().run, lesson);
     }
 }
 
 #[test]
 fn every_text_exists_in_both_languages() {
     for name in lesson_names() {
-        let scenario = released_scenario(&name);
-        let notes = scenario.steps.iter().filter_map(|s| s.note.as_ref());
-        for text in [&scenario.title, &scenario.about].into_iter().chain(notes) {
-            assert!(!text.en.is_empty() && !text.zh.is_empty(), "{}: {text:?}", scenario.name);
+        // The reader would fill in a missing language.
+        let file: serde_json::Value = serde_json::from_str(&lesson_text(&name)).unwrap();
+        let notes = file["steps"].as_array().unwrap().iter().filter_map(|step| step.get("note"));
+        for text in [&file["title"], &file["about"]].into_iter().chain(notes) {
+            let Text { en, zh } = serde_json::from_value(text.clone()).unwrap();
+            assert!(!en.is_empty() && !zh.is_empty(), "{name}: {text}");
         }
     }
 }
@@ -152,9 +143,12 @@ fn every_text_exists_in_both_languages() {
 #[test]
 fn an_error_in_a_scenario_names_the_step() {
     let with = |steps: &str| {
-        let text = format!(r#"{{"name":"t","title":{{"en":"t","zh":"t"}},"world":{{"servers":3}},"steps":[{steps}]}}"#);
-        match serde_json::from_str::<Scenario>(&text) {
-            Ok(scenario) => Player::new(scenario).run_to_end().unwrap_err().to_string(),
+        let steps: Vec<serde_json::Value> = serde_json::from_str(&format!("[{steps}]")).unwrap();
+        let read =
+            |step: &serde_json::Value| serde_json::from_value::<RunAction>(step["do"].clone()).map(RunStep::from);
+        let run = Run::new(Setup::new(WorldSpec { servers: 3, ..WorldSpec::default() }));
+        match steps.iter().map(read).collect() {
+            Ok(steps) => Player::of(run.with_steps(steps)).run_to_end().unwrap_err().to_string(),
             Err(e) => e.to_string(),
         }
     };
@@ -188,37 +182,6 @@ fn an_error_in_a_scenario_names_the_step() {
         let said = with(steps);
         assert!(said.contains(wanted), "{steps}\nsaid: {said}\nwanted: {wanted}");
     }
-}
-
-#[test]
-fn a_scenario_for_earlier_rules_still_passes_and_the_player_says_so() {
-    let steps = serde_json::json!([
-        { "do": { "press": { "restart": "1,2" } } },
-        { "do": { "run": { "ms": 1500 } } },
-        { "do": { "press": { "restart": 3 } } },
-        { "do": { "run": { "ms": 100 } } },
-        { "do": { "press": { "restart": 4 } } },
-        { "do": { "until": { "condition": { "leader": { "server": 4 } }, "within_ms": 5000 } } },
-    ]);
-    let (title, world) = (serde_json::json!({ "en": "", "zh": "" }), serde_json::json!({ "start": "none" }));
-    let file = serde_json::json!({ "name": "old", "title": title, "world": world, "steps": steps });
-    let scenario: Scenario = serde_json::from_value(file).unwrap();
-
-    let error = Player::of(scenario.clone().into()).run_to_end().unwrap_err();
-    assert!(Player::with_extras(scenario.clone(), Extras::default()).run_to_end().is_err());
-
-    let mut player = Player::new(scenario);
-    assert_eq!(player.run_to_end(), Ok(()));
-    let earlier = player.earlier_rules().unwrap();
-    assert_eq!((earlier.edition, &earlier.error), (Edition::Second, &error));
-}
-
-#[test]
-fn a_scenario_that_passes_today_needs_no_earlier_rules() {
-    let mut player = Player::new(released_scenario("leader-crash"));
-
-    assert_eq!(player.run_to_end(), Ok(()));
-    assert_eq!(player.earlier_rules(), None);
 }
 
 /// After going back to a checkpoint, the same events lead to the same state.

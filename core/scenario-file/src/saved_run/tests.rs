@@ -1,10 +1,8 @@
 use super::*;
 use zebu_core::id::ServerId;
-use zebu_core::scenario::{Player, failed_run};
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::fault::Fault;
-use zebu_core::sim::sweep::Sweep;
 use zebu_core::time::Instant;
 
 fn run() -> SavedRun {
@@ -93,25 +91,4 @@ fn errors_in_a_link_name_the_wrong_part() {
         bytes[at] = if bytes[at] == b'A' { b'B' } else { b'A' };
         let _ = SavedRun::from_link(&String::from_utf8(bytes).unwrap());
     }
-}
-
-#[test]
-#[allow(deprecated)]
-fn the_link_of_a_released_failed_run_opens_the_same_run() {
-    let assert_same = |released: failed_run::FailedRun, saved: SavedRun| {
-        let address = failed_run::fragment(&serde_json::to_string(&released).unwrap());
-        let opened = SavedRun::from_link(address.strip_prefix(ADDRESS_PREFIX).unwrap()).unwrap();
-        assert_eq!(Ok(opened), SavedRun::from_link(&saved.to_link()));
-    };
-
-    let sweep = Sweep::default();
-    let saved = SavedRun::before(&FailurePoint::of_step(&sweep, 1, 300), Script::Free);
-    assert_same(failed_run::FailedRun::of_step(&sweep, 1, 300), saved);
-
-    let refused = RunAction::Give(Command::Kill { server: ServerId(9) });
-    let run = Run::default().with_steps(vec![RunAction::Events(20).into(), refused.into()]);
-    let (scenario, _) = run.to_parts().unwrap();
-    let failure = FailurePoint::of_player(&Player::of(run.clone())).unwrap();
-    let saved = SavedRun::before(&failure, Script::File(Box::new(run)));
-    assert_same(failed_run::FailedRun::of_scenario(&scenario, false).unwrap(), saved);
 }

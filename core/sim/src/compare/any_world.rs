@@ -3,7 +3,7 @@
 use crate::compare;
 use crate::sim::command::Command;
 use crate::sim::fault::{ActiveFaults, Upcoming};
-use crate::sim::timed_fault::{FaultChange, FaultCommand, TimedFaultError};
+use crate::sim::timed_fault::{FaultChange, TimedFaultError};
 use crate::sim::trace::TraceRecord;
 use crate::sim::typed;
 use crate::sim::typed::view::TransactionCache;
@@ -83,14 +83,6 @@ impl AnyWorld {
             FaultChange::Inject(fault) => world.add_fault(fault),
             FaultChange::EndFault(index) => world.end_timed_fault(*index),
         }
-    }
-
-    /// Like [`AnyWorld::change_faults`].
-    ///
-    /// # Errors
-    /// Like [`AnyWorld::change_faults`].
-    pub fn fault_command(&mut self, command: &FaultCommand) -> Result<(), TimedFaultError> {
-        self.change_faults(&command.clone().into())
     }
 
     /// ZooKeeper's world, if it is one.

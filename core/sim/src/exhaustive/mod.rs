@@ -24,7 +24,7 @@ mod state;
 #[cfg(test)]
 mod tests;
 
-use crate::scenario::{Run, Scenario};
+use crate::scenario::Run;
 use crate::sim::PublishedBug;
 use crate::sim::command::Port;
 use crate::sim::rule::Rule;
@@ -131,14 +131,11 @@ pub struct Counterexample {
     pub moves: Vec<Move>,
     /// The same run for the lab. `None` if the simulator's own checks don't confirm the violation.
     pub run: Option<Run>,
-    /// [`Counterexample::run`] in the older type.
-    pub scenario: Option<Scenario>,
 }
 
 impl Counterexample {
     fn new(Violation { rule, why }: Violation, moves: Vec<Move>, run: Option<Run>) -> Counterexample {
-        let parts = run.as_ref().map(|run| run.to_parts().expect("a replay has only commands, waits and conditions"));
-        Counterexample { rule, why, moves, run, scenario: parts.map(|(scenario, _)| scenario) }
+        Counterexample { rule, why, moves, run }
     }
 }
 

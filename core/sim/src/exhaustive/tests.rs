@@ -23,7 +23,6 @@ fn each_broken_rule_without_a_reconfiguration_has_a_counterexample_that_the_simu
         let bounds = Bounds::SMALL.iter().find(|bounds| bounds.start == start).unwrap();
         let found = search(*bounds, Some(broken), &mut |_| {}).counterexample.unwrap();
         assert_eq!(found.rule, rule);
-        assert_eq!(found.scenario.map(Run::from), found.run);
 
         let mut player = Player::of(found.run.unwrap());
         player.run_to_end().unwrap();

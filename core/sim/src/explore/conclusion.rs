@@ -1,10 +1,8 @@
 //! Which failures a deployment survives.
 
 use super::outcomes::{Measure, Outcomes};
-use super::released::Case;
 use super::situation::{Scope, Situation};
 use super::trial::Stop;
-use crate::sim::check::Rule;
 use crate::sim::deployment::{Deployment, Location};
 use crate::sim::timed_fault::FailureSpec;
 use alloc::vec::Vec;
@@ -16,8 +14,6 @@ pub const NOT_MODELLED: &str = "Not modelled: CPU time, Java's garbage collector
 /// One sentence about a deployment. To survive means to take writes again while the failure lasts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Conclusion {
-    /// A run violates an invariant. That is a bug in Zebu, not in the deployment.
-    Violates { rule: Rule, case: Case },
     /// It takes no writes although nothing fails.
     FailsWithoutFault(Stop),
     /// It loses leaders or sessions although nothing fails.
@@ -32,26 +28,16 @@ pub enum Conclusion {
     StopsIn { scope: Scope, stopped: usize, tried: usize },
     /// Everything is in one site, so no failure of a site was tried.
     SingleSite,
-    /// The longest outage of all single failures that it survives.
-    LongestOutage { case: Case, us: u64 },
-    /// The most sessions that a single failure costs.
-    MostSessionsLost { case: Case, sessions: u64 },
 }
 
 impl Conclusion {
     /// Whether it says that something doesn't work.
     pub fn is_bad(&self) -> bool {
         match self {
-            Self::Violates { .. }
-            | Self::FailsWithoutFault(_)
-            | Self::UnstableWithoutFault
-            | Self::NeedsEachOf(_)
-            | Self::StopsIn { .. } => true,
-            Self::Survives(_)
-            | Self::SurvivesTwoServers
-            | Self::SingleSite
-            | Self::LongestOutage { .. }
-            | Self::MostSessionsLost { .. } => false,
+            Self::FailsWithoutFault(_) | Self::UnstableWithoutFault | Self::NeedsEachOf(_) | Self::StopsIn { .. } => {
+                true
+            }
+            Self::Survives(_) | Self::SurvivesTwoServers | Self::SingleSite => false,
         }
     }
 }
@@ -60,7 +46,7 @@ impl Conclusion {
 pub(super) type Tried<'a> = (&'a Situation, Outcomes<'a>);
 
 impl Conclusion {
-    /// Those that name no case. `tried` begins with the healthy runs; `counted` has the same runs as the user sees them.
+    /// `tried` begins with the healthy runs; `counted` has the same runs as the user sees them.
     pub(super) fn of(deployment: &Deployment, tried: &[Tried<'_>], counted: &[Tried<'_>]) -> Vec<Conclusion> {
         let Some((_, healthy)) = tried.first() else { return Vec::new() };
         if let Some(stop) = healthy.stop() {
@@ -132,9 +118,6 @@ fn lost_location(situation: &Situation) -> Option<&Location> {
 impl fmt::Display for Conclusion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Violates { rule, case } => {
-                write!(f, "A run violates the invariant {} ({case}). Please report this bug in Zebu.", rule.name())
-            }
             Self::FailsWithoutFault(stop) => {
                 write!(f, "Takes no writes even if nothing fails: {stop}. Check the timeouts.")
             }
@@ -161,12 +144,6 @@ impl fmt::Display for Conclusion {
                 }
             }
             Self::SingleSite => f.write_str("Everything is in one site, and depends on it."),
-            Self::LongestOutage { case, us } => {
-                write!(f, "Writes pause for {:.1} s in the worst run ({case}).", *us as f64 / 1e6)
-            }
-            Self::MostSessionsLost { case, sessions } => {
-                write!(f, "Sessions lost in the worst run: {sessions} ({case}).")
-            }
         }
     }
 }

@@ -10,7 +10,7 @@ use super::situation::Situation;
 use super::timing::Timing;
 use super::trial::{Trial, TrialOutcome};
 use crate::sim::deployment::Deployment;
-use crate::sim::timed_fault::{FaultSpec, MAX_LOSS_PERCENT, TimedFault};
+use crate::sim::timed_fault::{FaultSpec, MAX_LOSS_PERCENT};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
@@ -110,19 +110,6 @@ impl Exploration {
             exploration.runs.extend(plan::runs(situation, &exploration.leaders, options));
         }
         Ok(exploration)
-    }
-
-    /// Like [`Exploration::of_given`].
-    ///
-    /// # Errors
-    /// Like [`Exploration::of_given`].
-    pub fn of_faults(
-        deployment: &Deployment,
-        options: Options,
-        rows: Vec<Vec<TimedFault>>,
-    ) -> Result<Exploration, ExploreError> {
-        let lines = rows.into_iter().map(|faults| faults.into_iter().map(FaultSpec::from).collect());
-        Exploration::of_given(deployment, options, lines.collect())
     }
 
     /// Executes at most this many events. The report doesn't depend on how the work is divided.

@@ -2,7 +2,7 @@ use super::*;
 use crate::sim::World;
 use crate::sim::check::Rule;
 use crate::sim::deployment::{Deployment, Location, Preset, Site};
-use crate::sim::timed_fault::{Failure, FailureSpec, FaultSpec, TimedFault};
+use crate::sim::timed_fault::{FailureSpec, FaultSpec};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -14,12 +14,21 @@ fn report(deployment: &Deployment) -> Report {
     Exploration::new(deployment, Options { seeds: 1, ..Options::default() }).unwrap().finish().unwrap()
 }
 
-fn row(report: &Report, case: Case) -> &Row {
-    report.rows.iter().find(|row| row.case == case).unwrap()
+fn line_of<'a>(report: &'a Report, situation: &Situation) -> &'a Line {
+    report.lines().iter().find(|line| line.situation() == situation).unwrap()
+}
+
+fn worst_experiment(report: &Report, line: &Line) -> ExperimentSpec {
+    line.experiment(&report.deployment, line.outcomes().worst_run())
+}
+
+fn conclusions(report: &Report) -> Vec<Conclusion> {
+    let survival = |finding| if let Finding::Survival(conclusion) = finding { Some(conclusion) } else { None };
+    report.findings().into_iter().filter_map(survival).collect()
 }
 
 fn sentences(report: &Report) -> Vec<String> {
-    report.conclusions().iter().map(ToString::to_string).collect()
+    conclusions(report).iter().map(ToString::to_string).collect()
 }
 
 fn server(id: i64) -> Location {
@@ -36,16 +45,16 @@ fn with_servers(count: usize) -> Deployment {
 fn the_worst_run_of_a_server_is_the_one_in_which_it_leads() {
     let report = report(&with_servers(3));
     for id in 1..=3 {
-        let row = row(&report, Case::Single(Failure::PowerOff(server(id))));
-        let outage = row.outage_us().unwrap();
+        let line = line_of(&report, &Situation::Single(FailureSpec::PowerOff(server(id)).into()));
+        let outage = line.outcomes().figure(Measure::Outage);
         assert!(outage.median < 1_000_000 && (9_000_000..13_000_000).contains(&outage.worst), "{outage:?}");
-        assert_eq!(report.worst_experiment(row).deployment.leader, Some(ServerId(id)));
+        assert_eq!(worst_experiment(&report, line).deployment.leader, Some(ServerId(id)));
     }
 
-    let elections = |order| row(&report, Case::RollingRestart(order)).elections();
+    let elections = |order| line_of(&report, &Situation::RollingRestart(order)).outcomes().figure(Measure::Elections);
     assert!(elections(RestartOrder::LeaderFirst).median >= 2);
     assert_eq!(elections(RestartOrder::LeaderLast).worst, 1);
-    assert!(!report.conclusions().iter().any(Conclusion::is_bad));
+    assert!(!conclusions(&report).iter().any(Conclusion::is_bad));
 }
 
 #[test]
@@ -66,9 +75,9 @@ fn two_sites_depend_on_the_larger_one_and_whole_runs_confirm_each_row() {
         let clients = Vec::from_iter(run.sites().iter().map(|site| (site.disconnected, site.locks_lost)));
         (run.stop, run.outage_us, run.sessions_lost, run.elections, clients)
     };
-    for row in &report.rows {
-        let whole = report.worst_experiment(row).outcome().unwrap();
-        assert_eq!(figures(whole), figures(row.outcomes[0]), "{}", row.case);
+    for line in report.lines() {
+        let whole = worst_experiment(&report, line).outcome().unwrap();
+        assert_eq!(figures(whole), figures(line.runs()[0]), "{line}");
     }
 }
 
@@ -78,9 +87,9 @@ fn a_run_lasts_until_the_sessions_of_a_silent_site_have_expired() {
     deployment.timeouts.sync_limit = 30;
     deployment.load.session_ms = 40_000;
     deployment.load.writes_per_second = 1;
-    let case = Case::Single(Failure::CutOff(Location::Site("A".into())));
+    let situation = Situation::Single(FailureSpec::CutOff(Location::Site("A".into())).into());
     for leader in [1, 5].map(ServerId) {
-        let outcome = case.experiment(&deployment, leader, 1).outcome().unwrap();
+        let outcome = situation.experiment(&deployment, leader, 1).outcome().unwrap();
         assert_eq!((outcome.stop, outcome.sessions_lost), (None, 4));
     }
 }
@@ -94,12 +103,12 @@ fn one_or_two_voters_need_each_server() {
 #[test]
 fn given_faults_replace_the_list() {
     let explore = |id| {
-        let pause = TimedFault { what: Failure::Pause(server(id)), after_ms: 0, for_ms: Some(8000) };
-        Exploration::of_faults(&with_servers(2), Options::default(), alloc::vec![alloc::vec![pause]])
+        let pause = FaultSpec::new(FailureSpec::Pause(server(id)), 0, Some(8000));
+        Exploration::of_given(&with_servers(2), Options::default(), alloc::vec![alloc::vec![pause]])
     };
     let report = explore(1).unwrap().finish().unwrap();
-    assert_eq!(report.conclusions(), [Conclusion::Survives(Scope::Given)]);
-    assert!(report.rows[1].outage_us().unwrap().worst.abs_diff(8_000_000) < 200_000);
+    assert_eq!(conclusions(&report), [Conclusion::Survives(Scope::Given)]);
+    assert!(report.lines()[1].outcomes().figure(Measure::Outage).worst.abs_diff(8_000_000) < 200_000);
     assert!(explore(3).is_err());
 }
 
@@ -123,10 +132,10 @@ fn three_servers_do_not_survive_every_pair() {
     let options = Options { seeds: 1, pairs: true, ..Options::default() };
     let report = Exploration::new(&deployment, options).unwrap().finish().unwrap();
 
-    let both = Case::Pair([Failure::Crash(server(1)), Failure::PowerOff(server(2))]);
-    assert_eq!(row(&report, both).stop(), Some(Stop::NoQuorum));
+    let both = Situation::Pair([FailureSpec::Crash(server(1)).into(), FailureSpec::PowerOff(server(2)).into()]);
+    assert_eq!(line_of(&report, &both).outcomes().stop(), Some(Stop::NoQuorum));
     assert!(sentences(&report).iter().any(|sentence| sentence.ends_with("of 183 pairs of failures.")));
-    assert!(!report.conclusions().contains(&Conclusion::SurvivesTwoServers));
+    assert!(!conclusions(&report).contains(&Conclusion::SurvivesTwoServers));
 }
 
 #[test]
@@ -145,21 +154,27 @@ fn a_deployment_that_fails_by_itself_blames_no_failure() {
     let mut deployment = Deployment { sync_us: 3_000_000, ..with_servers(3) };
     deployment.timeouts.tick_ms = 100;
     let report = report(&deployment);
-    assert_eq!(report.rows.len(), 1);
-    assert_eq!(report.conclusions(), [Conclusion::FailsWithoutFault(Stop::NoLeader)]);
+    assert_eq!(report.lines().len(), 1);
+    assert_eq!(conclusions(&report), [Conclusion::FailsWithoutFault(Stop::NoLeader)]);
 }
 
 #[test]
 fn a_violated_invariant_comes_first_and_its_run_is_the_worst() {
-    let mut report = report(&with_servers(2));
-    let experiment = report.experiment(&Case::Healthy, 0);
+    let Report { deployment, options, leaders, mut lines, .. } = report(&with_servers(2));
+    let experiment = lines[0].experiment(&deployment, 0);
     let mut spec = experiment.deployment.world_spec(1);
     spec.broken = Some(BrokenRule::AckBeforeSync);
     let world = crate::sim::World::deployed(&experiment.deployment, spec).unwrap();
-    report.rows[0].outcomes[0] = trial::Trial::new(world, timing::Timing::new(&report.deployment, &[])).run_to_end();
+    let mut outcomes = lines[0].runs().to_vec();
+    outcomes[0] = trial::Trial::new(world, timing::Timing::new(&deployment, &[])).run_to_end();
+    lines[0] = Line::new(lines[0].plans().to_vec(), outcomes);
+    let report = Report::new(deployment, options, leaders, lines);
 
-    assert_eq!(report.conclusions()[0], Conclusion::Violates { rule: Rule::DurableBeforeAck, case: Case::Healthy });
-    assert_eq!(report.worst_experiment(&report.rows[0]), experiment);
+    assert_eq!(
+        report.findings()[0],
+        Finding::Violates { rule: Rule::DurableBeforeAck, line: &report.lines_by_role()[0] }
+    );
+    assert_eq!(worst_experiment(&report, &report.lines()[0]), experiment);
 }
 
 #[test]

@@ -1,20 +1,17 @@
 //! Scenarios as data: commands, conditions to wait for, and expectations. The same file is a scenario in the lab and a
 //! native test.
 //!
-//! A [`Run`] holds a scenario, and [`Player::of`] plays it. [`Scenario`] and [`Extras`] are older types that hold less.
-//! They convert with [`Run::from_parts`] and [`Run::to_parts`].
+//! A [`Run`] holds a scenario, and [`Player::of`] plays it.
 
 mod anchor;
 mod anchoring;
 mod condition;
 mod facts;
-pub mod failed_run;
 mod failure_point;
 mod fault;
 mod locator;
 mod player;
 mod recipes;
-mod released;
 mod run;
 mod setup;
 mod teaching;
@@ -24,9 +21,8 @@ pub use condition::Condition;
 pub use failure_point::{FailurePoint, LAST_MOMENT};
 pub use fault::{FaultAction, MessageChoice};
 pub use locator::{Locator, Moves};
-pub use player::{EarlierRules, Player, Progress, ScenarioError};
+pub use player::{Player, Progress, ScenarioError};
 pub use recipes::{ClientAction, RecipeCondition};
-pub use released::{ConversionError, Extras, Scenario, Step, StepAction};
 pub use run::{Run, RunAction, RunStep};
 pub use setup::Setup;
 pub use teaching::{AllowedFault, Challenge, Question, Textbook};

@@ -2,7 +2,7 @@
 
 use super::plan::{Plan, is_fault};
 use super::texts;
-use crate::scenario::{ClientName, Condition, Extras, Run, RunAction, RunStep, Scenario, Setup, Text};
+use crate::scenario::{ClientName, Condition, Run, RunAction, RunStep, Setup, Text};
 use crate::sim::check::Rule;
 use crate::sim::command::{ClientId, Command};
 use alloc::string::{String, ToString};
@@ -44,11 +44,6 @@ impl Finding {
         self.harm.as_ref()
     }
 
-    /// What [`Finding::scenario`] must be played with.
-    pub fn extras(&self) -> Extras {
-        Extras::with_bug(self.plan.bug)
-    }
-
     /// The commands, each with its time in milliseconds.
     pub fn commands(&self) -> &[(u32, Command)] {
         &self.commands
@@ -79,12 +74,6 @@ impl Finding {
         let setup = Setup::new(self.plan.spec.clone()).with_bug(self.plan.bug);
         let title = texts::title(self.harm.is_some());
         Run::new(setup).named("reduced-run".into(), title, texts::about(self.faults())).with_steps(steps)
-    }
-
-    /// The [run](Finding::run) without its published bug, which is in [`Finding::extras`].
-    pub fn scenario(&self) -> Scenario {
-        let (scenario, _) = self.run().to_parts().expect("a reduced run has only commands, waits and conditions");
-        scenario
     }
 
     fn passages(&self) -> Vec<RunStep> {

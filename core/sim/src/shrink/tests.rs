@@ -1,7 +1,7 @@
 use super::plan::{Plan, PlannedMove, is_fault};
 use super::trial::{Goal, Trial};
 use super::{Finding, Search};
-use crate::scenario::{Player, Run};
+use crate::scenario::Player;
 use crate::sim::PublishedBug;
 use crate::sim::check::Rule;
 use crate::sim::fault::FailureModes;
@@ -13,7 +13,6 @@ const SEED: u64 = 22;
 
 fn assert_repeats(finding: &Finding) {
     Player::of(finding.run()).run_to_end().unwrap();
-    assert_eq!(Run::from_parts(finding.scenario(), &finding.extras()), finding.run());
 }
 
 fn assert_is_reduced(broken: Option<BrokenRule>, bug: Option<PublishedBug>) {

@@ -8,7 +8,7 @@ use crate::sim::initial_state::InitialState;
 use crate::sim::net::dead_connections::DeadConnections;
 use crate::sim::options::ClientReach;
 use crate::sim::rule::Rule;
-use crate::sim::timed_fault::{FaultSpec, TimedFault, TimedFaultError};
+use crate::sim::timed_fault::{FaultSpec, TimedFaultError};
 use crate::sim::typed::released;
 use crate::sim::typed::trace::TraceRecord;
 use crate::sim::{CommandError, PublishedBug, World};
@@ -77,14 +77,6 @@ impl World {
         if self.cluster.servers.drop_old_config(&mut self.cluster.cx, server) {
             let _ = self.command(&Command::Kill { server });
         }
-    }
-
-    /// Like [`World::add_fault`].
-    ///
-    /// # Errors
-    /// Like [`World::add_fault`].
-    pub fn inject(&mut self, fault: &TimedFault) -> Result<(), TimedFaultError> {
-        self.add_fault(&fault.clone().into())
     }
 
     /// The same world with a bug in all servers. To be called before its first event.

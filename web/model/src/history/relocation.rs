@@ -1,7 +1,7 @@
 //! Moves the commands and bookmarks of a saved run to their anchors, after the protocol has changed.
 
 use crate::history::driver::Driver;
-use zebu_core::scenario::failed_run::LAST_MOMENT;
+use zebu_core::scenario::LAST_MOMENT;
 use zebu_core::scenario::{Locator, Moves};
 use zebu_scenario_file::saved_run::{BranchLog, SavedRun};
 

@@ -30,7 +30,7 @@ pub enum Goal {
 }
 
 /// The most moves to reach a goal.
-pub const FARTHEST: u64 = zebu_core::scenario::failed_run::LAST_MOMENT;
+pub const FARTHEST: u64 = zebu_core::scenario::LAST_MOMENT;
 
 /// The same for goals that are reached soon or never.
 const NEARBY: u64 = 5_000;

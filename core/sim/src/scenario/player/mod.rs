@@ -1,9 +1,6 @@
 //! Plays a [`Run`], one event or one step at a time.
 
-mod released;
 mod roles;
-
-pub use released::EarlierRules;
 
 use crate::compare::AnyWorld;
 use crate::scenario::facts::Facts;
@@ -19,7 +16,6 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
 use core::time::Duration;
-use released::LazyParts;
 use roles::Roles;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::protocol_event::ProtocolEvent;
@@ -61,7 +57,6 @@ pub enum Progress {
 #[derive(Clone)]
 pub struct Player {
     run: Arc<Run>,
-    parts: LazyParts,
     world: AnyWorld,
     position: usize,
     /// When the current step began, if it has.
@@ -71,9 +66,6 @@ pub struct Player {
     facts: Facts,
     records: Vec<TraceRecord>,
     digest: StateHash,
-    /// Nothing names an edition, and nothing has happened yet.
-    may_change_edition: bool,
-    earlier_rules: Option<EarlierRules>,
 }
 
 impl Player {
@@ -88,7 +80,6 @@ impl Player {
 
         Player {
             world,
-            parts: LazyParts::default(),
             run: Arc::new(run),
             position: 0,
             began: None,
@@ -96,8 +87,6 @@ impl Player {
             facts: Facts::default(),
             records: Vec::new(),
             digest: StateHash::new(),
-            may_change_edition: false,
-            earlier_rules: None,
         }
     }
 
@@ -117,7 +106,6 @@ impl Player {
 
     /// The world, to give it other commands. After that the scenario may take another course.
     pub fn world_mut(&mut self) -> &mut AnyWorld {
-        self.may_change_edition = false;
         &mut self.world
     }
 
@@ -247,22 +235,9 @@ impl Player {
 
     /// Runs to the end.
     ///
-    /// A player from [`Player::of`] keeps to the rules of its run. One from [`Player::new`] may pass with
-    /// [earlier rules](Player::earlier_rules) instead.
-    ///
     /// # Errors
     /// Like [`Player::advance`].
     pub fn run_to_end(&mut self) -> Result<(), ScenarioError> {
-        let may_repeat = self.may_change_edition && self.position == 0 && self.began.is_none();
-
-        match self.run_remaining_steps() {
-            // Other rules must not hide a violated invariant.
-            Err(error) if may_repeat && self.world.violated().is_none() => self.repeat_with_earlier_rules(error),
-            result => result,
-        }
-    }
-
-    fn run_remaining_steps(&mut self) -> Result<(), ScenarioError> {
         while self.advance()? != Progress::Finished {}
         Ok(())
     }

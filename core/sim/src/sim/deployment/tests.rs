@@ -2,7 +2,7 @@ use super::*;
 use crate::sim::World;
 use crate::sim::command::Command;
 use crate::sim::load::{Obstacle, Sample};
-use crate::sim::timed_fault::{Failure, TimedFault, TimedFaultError};
+use crate::sim::timed_fault::{FailureSpec, FaultSpec, TimedFaultError};
 use alloc::vec;
 use core::time::Duration;
 use zebu_protocol::id::ServerId;
@@ -26,8 +26,8 @@ fn outage_ms(world: &World) -> u64 {
     world.measurements().unwrap().outages().map(|(from, to)| to.millis() - from.millis()).sum()
 }
 
-fn inject(world: &mut World, what: Failure, seconds: u32) {
-    world.inject(&TimedFault { what, after_ms: 0, for_ms: Some(seconds * 1000) }).unwrap();
+fn inject(world: &mut World, what: FailureSpec, seconds: u32) {
+    world.add_fault(&FaultSpec { what, after_ms: 0, for_ms: Some(seconds * 1000) }).unwrap();
 }
 
 fn server(id: i64) -> Location {
@@ -71,14 +71,14 @@ fn real_ids_and_weights_decide_the_quorum() {
     }
     let mut world = started(&deployment, 1);
 
-    inject(&mut world, Failure::Crash(server(11)), 10);
+    inject(&mut world, FailureSpec::Crash(server(11)), 10);
     run(&mut world, 9);
     let (together, missing) = (vec![ServerId(0), ServerId(22)], vec![ServerId(11)]);
     assert_eq!(world.obstacle(), Some(Obstacle::NoQuorum { together, missing }));
 
     run(&mut world, 6);
-    inject(&mut world, Failure::Crash(server(0)), 60);
-    inject(&mut world, Failure::Crash(server(22)), 60);
+    inject(&mut world, FailureSpec::Crash(server(0)), 60);
+    inject(&mut world, FailureSpec::Crash(server(22)), 60);
     run(&mut world, 5);
     assert_eq!((world.obstacle(), world.view().servers[1].id), (None, ServerId(11)));
 }
@@ -86,11 +86,11 @@ fn real_ids_and_weights_decide_the_quorum() {
 #[test]
 fn a_crash_is_noticed_at_once_and_silence_after_the_sync_limit() {
     let cases = [
-        (Failure::Crash(server(3)), 0..1500),
-        (Failure::PowerOff(server(3)), 9000..12_000),
-        (Failure::CutOff(server(3)), 9000..12_000),
-        (Failure::Pause(server(3)), 9000..12_000),
-        (Failure::PowerOff(server(1)), 0..1),
+        (FailureSpec::Crash(server(3)), 0..1500),
+        (FailureSpec::PowerOff(server(3)), 9000..12_000),
+        (FailureSpec::CutOff(server(3)), 9000..12_000),
+        (FailureSpec::Pause(server(3)), 9000..12_000),
+        (FailureSpec::PowerOff(server(1)), 0..1),
     ];
     // A few clients may all try the silent server next, which would add their connection timeout.
     let mut deployment = Preset::OneSite.deployment();
@@ -107,7 +107,7 @@ fn a_crash_is_noticed_at_once_and_silence_after_the_sync_limit() {
 #[test]
 fn the_clients_of_a_site_that_is_cut_off_lose_their_sessions() {
     let mut world = started(&Preset::TieBreaker.deployment(), 1);
-    inject(&mut world, Failure::CutOff(site("A")), 36);
+    inject(&mut world, FailureSpec::CutOff(site("A")), 36);
     // The session timeout begins again when the leader gives their servers up.
     run(&mut world, 35);
     assert_eq!((total(&world, |s| s.expired_sessions), world.site_clients()[0].disconnected), (4, 4));
@@ -119,11 +119,11 @@ fn the_clients_of_a_site_that_is_cut_off_lose_their_sessions() {
 #[test]
 fn slow_disks_matter_when_the_quorum_needs_one() {
     let mut world = started(&Preset::OneSite.deployment(), 1);
-    inject(&mut world, Failure::SlowDisk { of: server(1), delay_ms: 3900 }, 60);
+    inject(&mut world, FailureSpec::SlowDisk { of: server(1), delay_ms: 3900 }, 60);
     run(&mut world, 3);
     assert_eq!(world.obstacle(), None);
 
-    inject(&mut world, Failure::SlowDisk { of: server(2), delay_ms: 3900 }, 60);
+    inject(&mut world, FailureSpec::SlowDisk { of: server(2), delay_ms: 3900 }, 60);
     run(&mut world, 3);
     assert_eq!(world.obstacle(), Some(Obstacle::SlowDisks { servers: vec![ServerId(1), ServerId(2)] }));
 }
@@ -131,8 +131,8 @@ fn slow_disks_matter_when_the_quorum_needs_one() {
 #[test]
 fn a_link_recovers_when_its_last_fault_ends_or_is_repaired() {
     let mut world = started(&Preset::OneSite.deployment(), 1);
-    inject(&mut world, Failure::CutOff(server(1)), 1);
-    inject(&mut world, Failure::FlappingLink { between: [server(1), server(2)], down_ms: 2500, up_ms: 1000 }, 60);
+    inject(&mut world, FailureSpec::CutOff(server(1)), 1);
+    inject(&mut world, FailureSpec::FlappingLink { between: [server(1), server(2)], down_ms: 2500, up_ms: 1000 }, 60);
     let cuts = [2, 1, 1].map(|seconds| {
         run(&mut world, seconds);
         world.view().links.len()
@@ -147,7 +147,7 @@ fn a_link_recovers_when_its_last_fault_ends_or_is_repaired() {
 #[test]
 fn hundreds_of_clients_connect_at_once() {
     let mut world = started(&Preset::OneSite.deployment(), 1);
-    world.inject(&Failure::Reconnect { clients: 300 }.into()).unwrap();
+    world.add_fault(&FailureSpec::Reconnect { clients: 300 }.into()).unwrap();
     run(&mut world, 2);
     assert_eq!((total(&world, |s| s.connects), total(&world, |s| s.expired_sessions)), (300, 0));
 }
@@ -165,8 +165,8 @@ fn wrong_deployments_and_faults_are_refused() {
     assert!(matches!(refusal(|d| d.timeouts.tick_ms = 0), DeploymentError::OutOfRange { setting: "tickTime", .. }));
 
     let mut world = started(&Preset::OneSite.deployment(), 1);
-    assert_eq!(world.inject(&Failure::Crash(server(9)).into()), Err(TimedFaultError::Unknown(server(9))));
-    assert_eq!(world.inject(&Failure::CutOff(site("A")).into()), Err(TimedFaultError::NoEffect));
+    assert_eq!(world.add_fault(&FailureSpec::Crash(server(9)).into()), Err(TimedFaultError::Unknown(server(9))));
+    assert_eq!(world.add_fault(&FailureSpec::CutOff(site("A")).into()), Err(TimedFaultError::NoEffect));
 }
 
 #[test]
@@ -175,8 +175,8 @@ fn voters_with_a_round_trip_above_a_second_elect_a_leader() {
     (deployment.leader, deployment.timeouts.tick_ms) = (Some(ServerId(1)), 1000);
     let seconds = |seed| {
         let mut world = started(&deployment, seed);
-        inject(&mut world, Failure::SlowNetwork { of: site("C"), delay_ms: 600 }, 600);
-        inject(&mut world, Failure::Crash(server(1)), 600);
+        inject(&mut world, FailureSpec::SlowNetwork { of: site("C"), delay_ms: 600 }, 600);
+        inject(&mut world, FailureSpec::Crash(server(1)), 600);
         (1..=60).find(|_| {
             run(&mut world, 1);
             world.working_leader().is_some()

@@ -4,7 +4,7 @@ use super::{Assumption, Settings};
 use crate::sim::World;
 use crate::sim::command::Command;
 use crate::sim::deployment::{DeployedServer, Deployment, Location, Site};
-use crate::sim::timed_fault::Failure;
+use crate::sim::timed_fault::FailureSpec;
 use crate::sim::trace::TraceEvent;
 use crate::sim::view::Place;
 use crate::stream::{Item, Mirror, ServerMessage, ServerState, ServerStep, Summary, Traffic};
@@ -154,12 +154,12 @@ fn the_copy_keeps_configuration_leader_and_epoch_and_its_zxids_go_on() {
 
 #[test]
 fn a_copy_from_any_moment_of_a_failure_ends_like_the_original() {
-    let failures = [Failure::Crash, Failure::Pause, Failure::CutOff];
+    let failures = [FailureSpec::Crash, FailureSpec::Pause, FailureSpec::CutOff];
     for (weights, victim) in [(None, LEADER), (None, IDS[0]), (Some([1, 1, 3]), IDS[2])] {
         for failure in failures.map(|failure| failure(Location::Server(victim))) {
             let mut real = Watched::new(&deployment(weights));
             real.run(1000);
-            real.world.inject(&failure.clone().into()).unwrap();
+            real.world.add_fault(&failure.clone().into()).unwrap();
             let mut end = real.world.clone();
             run(&mut end, 12_000);
             let serving = |world: &World| roles(world).iter().map(Option::is_some).collect::<Vec<_>>();
@@ -196,7 +196,7 @@ fn proposals_in_flight_are_committed_and_later_ones_build_on_them() {
 fn a_cut_that_nobody_reports_is_found_and_its_silence_counts() {
     let mut real = Watched::new(&deployment(None));
     real.run(1000);
-    real.world.inject(&Failure::CutOff(Location::Server(LEADER)).into()).unwrap();
+    real.world.add_fault(&FailureSpec::CutOff(Location::Server(LEADER)).into()).unwrap();
     real.run(2000);
     let mut copy = real.copy();
     assert_eq!(cuts(&copy), cuts(&real.world));
@@ -215,7 +215,7 @@ fn a_cut_that_nobody_reports_is_found_and_its_silence_counts() {
 fn a_follower_that_is_behind_all_reported_logs_stays_behind() {
     let mut real = Watched { log_length: 2, ..Watched::new(&deployment(None)) };
     real.run(1000);
-    real.world.inject(&Failure::CutOff(Location::Server(IDS[0])).into()).unwrap();
+    real.world.add_fault(&FailureSpec::CutOff(Location::Server(IDS[0])).into()).unwrap();
     real.run(2000);
     let mut copy = real.copy();
     run(&mut copy, 500);

@@ -5,11 +5,9 @@
 mod description;
 mod impairment;
 mod parts;
-mod released;
 mod schedule;
 
 pub use crate::sim::command::fault::MAX_LOSS_PERCENT;
 pub use description::{FailureSpec, FaultChange, FaultSpec, TimedFaultError};
-pub use released::{Failure, FaultCommand, TimedFault};
 pub(super) use schedule::Schedule;
 pub use schedule::ScheduledFault;

@@ -5,7 +5,6 @@ use super::impairment::{
     Impairment, end_impairment, impair, impairment_size, impairments_of, is_impaired, links_between, nodes_at,
     reset_link,
 };
-use super::released::Failure;
 use crate::sim::cluster::Cluster;
 use crate::sim::command::Command;
 use crate::sim::command::fault::{MAX_DURATION_MS, MAX_LOSS_PERCENT};
@@ -30,8 +29,6 @@ const MIN_PHASE_MS: u32 = 10;
 pub struct ScheduledFault {
     /// What fails.
     pub failure: FailureSpec,
-    /// `failure` in the older type `Failure`, or the most similar failure that this type has.
-    pub what: Failure,
     /// When it begins.
     pub begins: Instant,
     /// When it ends by itself; `None` if it lasts until a command repairs it.
@@ -110,8 +107,7 @@ impl Schedule {
         let begins = cluster.cx.now + millis(fault.after_ms);
         let ends = fault.for_ms.map(|ms| begins + millis(ms));
         let failure = fault.what.clone();
-        let what = Failure::nearest(&failure);
-        self.0.push(ScheduledFault { failure, what, begins, ends, is_in_effect: false, next_change: Some(begins) });
+        self.0.push(ScheduledFault { failure, begins, ends, is_in_effect: false, next_change: Some(begins) });
 
         if begins == cluster.cx.now {
             self.on_timed_fault(cluster);

@@ -1,7 +1,7 @@
 //! The answers to the questions. `--nocapture` prints the figures.
 
 use super::*;
-use zebu_core::explore::{Case, Exploration, Options, Row, TrialOutcome};
+use zebu_core::explore::{Exploration, Line, Measure, Options, Situation, TrialOutcome};
 use zebu_core::time::Instant;
 
 fn setups(name: &str) -> Vec<Setup> {
@@ -19,27 +19,23 @@ fn outcomes<const N: usize>(name: &str) -> [TrialOutcome; N] {
     outcomes.try_into().unwrap()
 }
 
-/// For each deployment of a comparison, the rows in which one of its sites loses power.
-fn site_losses(name: &str) -> [Vec<Row>; 2] {
+/// For each deployment of a comparison, the lines in which one of its sites loses power.
+fn site_losses(name: &str) -> [Vec<Line>; 2] {
     let Setup::Comparison(both, _) = setups(name).remove(0) else { panic!("{name} compares nothing") };
     [&both[0], &both[1]].map(|deployment| {
         let losses = deployment.sites.iter().map(|site| FailureSpec::PowerOff(Location::Site(site.name.clone())));
         let faults = losses.map(|loss| vec![loss.into()]).collect();
-        let mut rows = Exploration::of_given(deployment, Options::default(), faults).unwrap().finish().unwrap().rows;
-        for row in &rows {
-            println!("{}, {}: {:?} {:?}", deployment.name, row.case, row.outage_us(), row.sessions_lost());
-        }
-        rows.retain(|row| matches!(row.case, Case::Given(_)));
-        rows
+        let report = Exploration::of_given(deployment, Options::default(), faults).unwrap().finish().unwrap();
+        report.lines().iter().filter(|line| matches!(line.situation(), Situation::Given(_))).cloned().collect()
     })
 }
 
-fn survivals(rows: &[Row]) -> Vec<bool> {
-    rows.iter().map(Row::keeps_taking_writes).collect()
+fn survivals(lines: &[Line]) -> Vec<bool> {
+    lines.iter().map(|line| line.outcomes().stop().is_none()).collect()
 }
 
-fn worst_outage_us(rows: &[Row]) -> u64 {
-    rows.iter().map(|row| row.outage_us().unwrap().worst).max().unwrap()
+fn worst_outage_us(lines: &[Line]) -> u64 {
+    lines.iter().map(|line| line.outcomes().figure(Measure::Outage).worst).max().unwrap()
 }
 
 #[track_caller]
@@ -86,7 +82,7 @@ fn restarting_the_leader_last_saves_an_election() {
 #[test]
 fn a_weight_saves_one_site_and_groups_need_only_four_of_nine() {
     let [grouped, plain] = outcomes("weights");
-    assert_eq!(site_losses("weights").map(|rows| survivals(&rows)), [[false, false], [false, true]]);
+    assert_eq!(site_losses("weights").map(|lines| survivals(&lines)), [[false, false], [false, true]]);
     // A client that connects during the election waits for up to a second before it tries again.
     assert!(grouped.outage_us < 1_300_000);
     assert_about(plain.outage_us, 30.0);

@@ -184,10 +184,6 @@ fn conclusion(texts: &Texts, conclusion: &Conclusion) -> String {
             texts.fill(key, &[("n", stopped), ("all", tried)])
         }
         Conclusion::SingleSite => texts.t(Key::ReportSingleSite),
-        // A report has findings in their place.
-        Conclusion::Violates { .. } | Conclusion::LongestOutage { .. } | Conclusion::MostSessionsLost { .. } => {
-            String::new()
-        }
     }
 }
 
