@@ -26,7 +26,6 @@ fn main() {
     println!("cargo::rerun-if-env-changed=ZEBU_LESSONS");
     let is_separate = env::var("ZEBU_LESSONS").is_ok_and(|value| value == "separate");
     write("scenarios.rs", scenarios(&files.join("scenarios"), is_separate));
-    write("earlier-scenarios.rs", scenarios(&files.join("earlier-scenarios"), false));
 
     let [en, zh] = ["en", "zh"].map(|lang| texts(&files.join("texts").join(lang)));
     let only = en.keys().find(|key| !zh.contains_key(*key)).or(zh.keys().find(|key| !en.contains_key(*key)));

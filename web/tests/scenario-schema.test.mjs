@@ -28,12 +28,10 @@ function run(scenario) {
   return spawnSync(process.env.ZEBU, ['scenario', 'run', file], { encoding: 'utf8' });
 }
 
-test('all built-in scenarios, and those of earlier releases, satisfy the schema', () => {
-  for (const directory of ['static/scenarios', 'static/earlier-scenarios']) {
-    const names = readdirSync(inProject(directory));
-    assert.ok(names.length > 0, directory);
-    for (const name of names) assertValid(JSON.parse(read(`${directory}/${name}`)), name);
-  }
+test('all built-in scenarios satisfy the schema', () => {
+  const names = readdirSync(inProject('static/scenarios'));
+  assert.ok(names.length > 0);
+  for (const name of names) assertValid(JSON.parse(read(`static/scenarios/${name}`)), name);
 });
 
 test('a lesson from a released editor satisfies the schema', () => {
@@ -135,12 +133,4 @@ test('the schema has exactly the names that the parser keeps in lists of its own
   ];
 
   for (const [definition, names] of lists) assert.deepEqual(new Set(namesInSchema(definition)), new Set(names));
-});
-
-test('the schema and the parser have the same newest edition', () => {
-  const { maximum } = schema.properties.edition;
-  const inEdition = (edition) => run({ name: 'edition', title: 'Edition', edition, world: {}, steps: [{ do: { expect: 'safe' } }] });
-
-  assert.equal(inEdition(maximum).status, 0);
-  assert.notEqual(inEdition(maximum + 1).status, 0);
 });

@@ -1,48 +1,45 @@
-//! Chooses the rules for a scenario file that names no edition.
+//! Recognises the addresses and files of 0.1.0, whose runs go differently under today's rules.
 //!
-//! Such a file may be new, or may have been written for an earlier release. It runs with the present rules if it can.
+//! Releases up to 0.4.0 named their rules by a number, the edition: `edition` in files, and `v` in addresses. Editions 1
+//! and 2 are the rules of 0.1.0, which wrote no number itself. Nothing writes one any more.
 
-use crate::ScenarioFile;
+use crate::problem::{Mistake, Problem};
 use serde_json::Value;
-use zebu_core::edition::Edition;
-use zebu_core::scenario::{Player, Progress, Run, RunAction};
+use zebu_core::scenario::{Run, RunAction};
 
-/// The most moves of a trial run. The lab waits for it when it opens a file.
-const TRIAL_MOVES: u32 = 30_000;
+const LAST_OF_EARLIER_RULES: u64 = 2;
+const LAST: u64 = 5;
 
-/// Whether the lab has recorded the file. It then counts events, and only fits the rules that it was recorded with.
-pub(crate) fn is_recorded(file: &ScenarioFile) -> bool {
-    let has_step = |is_meant: fn(&RunAction) -> bool| file.run.steps().iter().any(|step| is_meant(&step.what));
-
-    // Only the lab writes that no rule is broken.
-    let is_from_lab = file.json["world"].get("broken").is_some_and(Value::is_null)
-        || has_step(|step| matches!(step, RunAction::Give(_)))
-        || file.run.name() == "my-run"
-        || file.run.name().starts_with("lesson-");
-    is_from_lab && has_step(|step| matches!(step, RunAction::Events(1..)))
+/// Whether the value of `v` in an address names earlier rules. `None` if it is no edition.
+pub fn is_earlier_in_address(value: &str) -> Option<bool> {
+    is_earlier(value.parse().ok()?)
 }
 
-/// The newest earlier rules with which the scenario passes, if it fails with the present ones.
-pub(crate) fn earlier_rules(run: &Run) -> Option<Edition> {
-    let passes_in = |edition| passes(Player::of(run.clone().with_setup(|setup| setup.in_edition(edition))));
-    let fails_now = run.setup().spec().protocol.is_zookeeper() && passes_in(Edition::CURRENT) == Some(false);
-    if !fails_now {
-        return None;
-    }
-
-    Edition::candidates_for_unnamed().find(|edition| passes_in(*edition) == Some(true))
+/// Whether the field `edition` of an object names earlier rules. `None` without that field.
+pub(crate) fn is_earlier_in(fields: &Value) -> Option<bool> {
+    is_earlier(fields.get("edition")?.as_u64()?)
 }
 
-/// `None` if the run is too long to tell. A violation that the file doesn't expect must be shown, so it is `None` too.
-fn passes(mut player: Player) -> Option<bool> {
-    for _ in 0..TRIAL_MOVES {
-        match player.advance() {
-            Ok(Progress::Event(_) | Progress::StepDone(_)) => drop(player.trace()),
-            Ok(Progress::Finished) => return Some(true),
-            Err(_) => {
-                return (player.world().violated().is_none() || player.run().breaks_a_rule()).then_some(false);
-            }
-        }
+/// Whether a recording was made under earlier rules. `fields` may have an edition, and `world` has the options.
+pub fn is_earlier_recording(fields: &Value, world: &Value) -> bool {
+    // Only the lab of 0.1.0 wrote options that have their default.
+    is_earlier_in(fields).unwrap_or_else(|| world.get("broken").is_some_and(Value::is_null))
+}
+
+/// Whether a scenario file counts the events of earlier rules. The other protocols have not changed.
+pub(crate) fn counts_earlier_events(run: &Run, json: &Value) -> bool {
+    let counts_events = run.steps().iter().any(|step| matches!(step.what, RunAction::Events(1..)));
+    counts_events && run.setup().spec().protocol.is_zookeeper() && is_earlier_recording(json, &json["world"])
+}
+
+/// Refuses a field `edition` that no release has written. The mistake gets its line from `text`.
+pub(crate) fn check(fields: &Value, text: &str) -> Result<(), Problem> {
+    if fields.get("edition").is_some() && is_earlier_in(fields).is_none() {
+        return Err(Problem::at(text, "/edition", Mistake::Range(1, LAST)));
     }
-    None
+    Ok(())
+}
+
+fn is_earlier(edition: u64) -> Option<bool> {
+    (1..=LAST).contains(&edition).then_some(edition <= LAST_OF_EARLIER_RULES)
 }

@@ -1,10 +1,9 @@
-//! An experiment as an address of the lab: `#/run/two-sites?seed=1&crash=site:A,after:5000,for:30000&curator=1&v=5`.
+//! An experiment as an address of the lab: `#/run/two-sites?seed=1&crash=site:A,after:5000,for:30000&curator=1`.
 
 use crate::json::to_json;
 use crate::setup::preset_of;
-use crate::{base64url, from_base64url};
+use crate::{base64url, edition, from_base64url};
 use serde_json::Value;
-use zebu_core::edition::Edition;
 use zebu_core::explore::ExperimentSpec;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Deployment, Location, Preset};
@@ -15,18 +14,12 @@ pub const PREFIX: &str = "#/run/";
 
 /// The part of the lab's address from `#` on that opens an experiment shortly before its first fault.
 pub fn link(experiment: &ExperimentSpec) -> String {
-    link_in(experiment, Edition::CURRENT)
-}
-
-/// Like [`link`], with the rules of any edition.
-pub fn link_in(experiment: &ExperimentSpec, edition: Edition) -> String {
     let ExperimentSpec { deployment, seed, faults, .. } = experiment;
     let mut options = vec![format!("seed={seed}")];
     options.extend(faults.iter().map(|fault| write_fault(fault, deployment)));
     if experiment.has_curator_clients {
         options.push("curator=1".into());
     }
-    options.extend((edition != Edition::unnamed()).then(|| format!("v={}", edition.number())));
     format!("{PREFIX}{}?{}", write_deployment(deployment), options.join("&"))
 }
 
@@ -35,33 +28,24 @@ pub fn link_in(experiment: &ExperimentSpec, edition: Edition) -> String {
 /// # Errors
 /// The part that can't be understood.
 pub fn parse(hash: &str) -> Result<ExperimentSpec, &str> {
-    parse_with_edition(hash).map(|(experiment, _)| experiment)
-}
-
-/// The reverse of [`link_in`]. An address without a seed names no particular run, so it has the present rules.
-///
-/// # Errors
-/// Like [`parse`].
-pub fn parse_with_edition(hash: &str) -> Result<(ExperimentSpec, Edition), &str> {
     let rest = hash.strip_prefix(PREFIX).ok_or(hash)?;
     let (path, query) = rest.split_once('?').unwrap_or((rest, ""));
     let deployment = read_deployment(path.trim_end_matches('/')).ok_or(path)?;
 
-    let (mut seed, mut edition, mut faults) = (None, None, Vec::new());
+    let (mut seed, mut faults) = (None, Vec::new());
     let mut has_curator_clients = false;
     for option in query.split('&').filter(|option| !option.is_empty()) {
         match option.split_once('=').ok_or(option)? {
             ("seed", number) => seed = Some(number.parse().map_err(|_| option)?),
-            ("v", number) => edition = Some(number.parse().ok().and_then(Edition::numbered).ok_or(option)?),
+            ("v", number) if edition::is_earlier_in_address(number).is_some() => {}
             ("curator", "1") => has_curator_clients = true,
             (name, parts) => faults.push(read_fault(name, parts, &deployment).ok_or(option)?),
         }
     }
 
-    let edition = edition.unwrap_or(if seed.is_some() { Edition::unnamed() } else { Edition::CURRENT });
     let mut experiment = ExperimentSpec::new(deployment, seed.unwrap_or(1), faults);
     experiment.has_curator_clients = has_curator_clients || seed.is_none();
-    Ok((experiment, edition))
+    Ok(experiment)
 }
 
 fn write_deployment(deployment: &Deployment) -> String {

@@ -2,7 +2,7 @@
 //! them, and says where a mistake is and how to correct it. The lab and the command line share it. It is not a part of
 //! `zebu-core`, which knows no JSON.
 
-mod edition;
+pub mod edition;
 pub mod experiment;
 pub mod import;
 mod json;
@@ -26,9 +26,8 @@ pub use problem::{Mistake, Problem};
 pub use run::write;
 
 use base64ct::{Base64UrlUnpadded, Encoding};
-use serde_json::Value;
-use zebu_core::edition::Edition;
-use zebu_core::scenario::Run;
+use serde_json::{Value, json};
+use zebu_core::scenario::{Relocated, Run, RunAction};
 
 /// The largest file that the lab opens, in bytes.
 pub const MAX_SIZE: usize = 2_000_000;
@@ -42,6 +41,28 @@ pub struct ScenarioFile {
     pub json: Value,
     /// The first mistakes that don't keep it from running.
     pub warnings: Vec<Problem>,
+}
+
+impl ScenarioFile {
+    /// Takes over the steps of `relocated`, with a warning that says `why` they have moved.
+    fn relocate(&mut self, relocated: Relocated, why: Mistake) {
+        if let Some(steps) = self.json["steps"].as_array_mut() {
+            for index in &relocated.waits {
+                steps.insert(*index, json!({ "do": relocated.run.steps()[*index].what }));
+            }
+        }
+        self.run = relocated.run;
+
+        self.warnings.push(Problem::of_file(why));
+        if !relocated.impossible.is_empty() {
+            self.warnings.push(Problem::of_file(Mistake::Impossible(list_actions(&relocated.impossible))));
+        }
+    }
+}
+
+/// Actions in English, as traces name them.
+pub fn list_actions(actions: &[RunAction]) -> String {
+    actions.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ")
 }
 
 /// The text of a file in UTF-8 or UTF-16. Other bytes become U+FFFD, about which [`read`] warns.
@@ -60,7 +81,7 @@ pub fn decode(bytes: &[u8]) -> String {
     text.trim_start_matches('\u{feff}').to_owned()
 }
 
-/// Reads the text of a scenario file. It may play the scenario, to choose its edition and to find its anchors.
+/// Reads the text of a scenario file. It may play the scenario, to find its anchors.
 ///
 /// # Errors
 /// The first mistake that keeps it from running.
@@ -76,7 +97,7 @@ pub fn read_checked(
     text: &str,
     check: impl FnOnce(&ScenarioFile) -> Result<(), Problem>,
 ) -> Result<ScenarioFile, Problem> {
-    let (mut file, names_edition) = parse(text)?;
+    let mut file = read_bundled(text)?;
     file.warnings = warnings::find(text, &file.json, &file.run);
     for step in file.run.steps_mut() {
         step.predict.take_if(|question| question.right_choice().is_none());
@@ -84,20 +105,10 @@ pub fn read_checked(
     check(&file)?;
     limits::check(&file.run, text)?;
 
-    if !names_edition {
-        let edition = if edition::is_recorded(&file) {
-            Edition::unnamed()
-        } else if let Some(earlier) = edition::earlier_rules(&file.run) {
-            file.warnings.push(Problem::of_file(Mistake::EarlierRules(Edition::CURRENT.number())));
-            earlier
-        } else {
-            Edition::CURRENT
-        };
-        file.run = file.run.with_setup(|setup| setup.in_edition(edition));
-    }
-    if let Some(run) = file.run.relocated() {
-        file.run = run;
-        file.warnings.push(Problem::of_file(Mistake::Relocated));
+    if edition::counts_earlier_events(&file.run, &file.json) {
+        file.relocate(file.run.refitted(), Mistake::EarlierRules);
+    } else if let Some(relocated) = file.run.relocated() {
+        file.relocate(relocated, Mistake::Relocated);
     }
     Ok(file)
 }
@@ -107,23 +118,13 @@ pub fn read_checked(
 /// # Errors
 /// Like [`read`].
 pub fn read_bundled(text: &str) -> Result<ScenarioFile, Problem> {
-    let (mut file, names_edition) = parse(text)?;
-    if !names_edition {
-        file.run = file.run.with_setup(|setup| setup.in_edition(Edition::CURRENT));
-    }
-    Ok(file)
-}
-
-/// The file, and whether it names its edition.
-fn parse(text: &str) -> Result<(ScenarioFile, bool), Problem> {
     let mut json: Value = serde_json::from_str(text).map_err(|error| refusal::of_syntax(text, &error))?;
     if json.get("format").and_then(Value::as_str) == Some("zebu-run") {
         return Err(Problem::of_file(Mistake::SavedRun));
     }
     texts::complete(&mut json);
 
-    let names_edition = json.get("edition").is_some();
-    Ok((ScenarioFile { run: run::read(&json, text)?, json, warnings: Vec::new() }, names_edition))
+    Ok(ScenarioFile { run: run::read(&json, text)?, json, warnings: Vec::new() })
 }
 
 /// Bytes as a part of an address.

@@ -51,8 +51,10 @@ pub enum Mistake {
     InitialState(InitialStateError),
     /// The deployment decides this setting of the world.
     Overridden,
-    /// The file passes only with earlier rules than those of this edition.
-    EarlierRules(u64),
+    /// It counts the events of the rules of 0.1.0.
+    EarlierRules,
+    /// Its run has changed, so these actions are never possible.
+    Impossible(String),
     /// The events that it counts have changed, so its steps were placed by their anchors.
     Relocated,
 }
@@ -142,7 +144,8 @@ impl Mistake {
             Mistake::Deployment(error) => say(Phrase::Deployment, &quote(&error.to_string())),
             Mistake::InitialState(error) => say(Phrase::InitialState, &quote(&error.to_string())),
             Mistake::Overridden => say(Phrase::Overridden, ""),
-            Mistake::EarlierRules(edition) => say(Phrase::EarlierRules, &edition.to_string()),
+            Mistake::EarlierRules => say(Phrase::EarlierRules, ""),
+            Mistake::Impossible(actions) => say(Phrase::Impossible, actions),
             Mistake::NoPassage => say(Phrase::NoPassage, ""),
         }
     }

@@ -3,9 +3,8 @@
 use crate::json::{read_part, to_json};
 use crate::phrase::Phrase;
 use crate::problem::{Mistake, Name, Problem};
-use crate::refusal;
+use crate::{edition, refusal};
 use serde_json::{Value, json};
-use zebu_core::edition::Edition;
 use zebu_core::scenario::Setup;
 use zebu_core::sim::deployment::{Deployment, Preset};
 use zebu_core::sim::initial_state::InitialStateError;
@@ -14,15 +13,14 @@ use zebu_core::sim::{PublishedBug, WorldSpec};
 /// The value of `clients_stay` for [`Setup::with_clients_on_islands`].
 const ALWAYS: &str = "always";
 
-/// Adds the fields `deployment`, `initial_state`, `clients_stay`, `curator`, `bug` and `edition` of `json` to `spec`.
+/// Adds the fields `deployment`, `initial_state`, `clients_stay`, `curator` and `bug` of `json` to `spec`.
 /// Mistakes get their line from `text`.
 ///
 /// # Errors
 /// The first mistake in them.
 pub fn read(spec: WorldSpec, json: &Value, text: &str) -> Result<Setup, Problem> {
-    let edition = json.get("edition").map_or(Some(Edition::unnamed()), |number| Edition::numbered(number.as_u64()?));
-    let edition = edition.ok_or_else(|| Problem::at(text, "/edition", Mistake::Range(1, Edition::CURRENT.number())))?;
-    let setup = Setup::new(spec).in_edition(edition).with_bug(read_bug(&json["bug"], text)?);
+    edition::check(json, text)?;
+    let setup = Setup::new(spec).with_bug(read_bug(&json["bug"], text)?);
 
     let setup = match json.get("clients_stay") {
         Some(written) if written == ALWAYS => setup.with_clients_on_islands(),
@@ -69,11 +67,10 @@ pub fn write(setup: &Setup, json: &mut Value) {
     if let Some(bug) = setup.bug() {
         json["bug"] = bug.name().into();
     }
-    json["edition"] = setup.edition().number().into();
 }
 
 /// The options that are neither the default nor decided by the deployment.
-pub(crate) fn own_settings(setup: &Setup) -> Value {
+pub fn own_settings(setup: &Setup) -> Value {
     let (mut json, usual) = (to_json(setup.spec()), to_json(&WorldSpec::default()));
     if let Value::Object(settings) = &mut json {
         let is_own = |name: &str| setup.deployment().is_none() || OWN_SETTINGS.contains(&name);

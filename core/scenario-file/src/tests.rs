@@ -75,25 +75,50 @@ fn a_mistake_that_was_accepted_before_is_a_warning() {
     }
 }
 
-#[test]
-fn a_file_without_an_edition_has_the_present_rules_if_it_can() {
-    let edition = |more: &str, steps: &str| {
-        let file = read(&format!(r#"{{ "name": "n", "title": "t", "world": {{}}, {more} "steps": [{steps}] }}"#))?;
-        Ok((file.run.setup().edition(), file.warnings.iter().map(english).collect::<String>()))
-    };
-    let stall = r#"{ "do": { "until": { "condition": "agreed", "within_ms": 5000 } } },
-        { "do": { "press": { "cut": { "from": "1,2,3", "to": 5, "both": true } } } },
-        { "do": { "press": { "cut": { "from": 1, "to": 2, "both": true } } } },
-        { "do": { "press": { "kill": "all" } } }, { "do": { "press": { "restart": "all" } } },
-        { "do": { "run": { "ms": 4000 } } }, { "do": { "expect": { "not": { "leader": {} } } } }"#;
+fn with_steps(more: &str, steps: &str) -> Result<ScenarioFile, Problem> {
+    read(&format!(r#"{{ "name": "n", "title": "t", "world": {{ "servers": 3 }}, {more} "steps": [{steps}] }}"#))
+}
 
-    assert_eq!(edition("", r#"{ "do": { "run": { "ms": 9 } } }"#), Ok((Edition::CURRENT, String::new())));
-    assert_eq!(edition("", r#"{ "do": { "events": 9 } }"#), Ok((Edition::CURRENT, String::new())));
-    let recorded = r#"{ "do": { "events": 9 } }, { "do": { "give": "heal-all" } }"#;
-    assert_eq!(edition("", recorded), Ok((Edition::Second, String::new())));
-    assert_eq!(edition(r#""edition": 3,"#, stall), Ok((Edition::Third, String::new())));
-    assert!(matches!(edition("", stall), Ok((Edition::Second, warning)) if warning.contains("earlier releases")));
-    assert!(matches!(edition(r#""edition": 99,"#, ""), Err(Problem { mistake: Mistake::Range(1, 5), .. })));
+#[test]
+fn an_edition_changes_no_run_and_is_not_written() {
+    let steps = r#"{ "do": { "run": { "ms": 9 } } }"#;
+    let plain = with_steps("", steps).unwrap().run;
+    for edition in 1..=5 {
+        let file = with_steps(&format!(r#""edition": {edition},"#), steps).unwrap();
+        assert_eq!((&file.run, &file.warnings[..]), (&plain, &[][..]));
+        assert_eq!(write(&file.run).get("edition"), None);
+    }
+    assert!(matches!(with_steps(r#""edition": 99,"#, ""), Err(Problem { mistake: Mistake::Range(1, 5), .. })));
+}
+
+/// After one event, server 3 has not started, so it can't be paused yet. Server 9 never exists.
+const TOO_EARLY: &str = r#"{ "do": { "events": 1 } },
+    { "note": "Paused", "do": { "give": { "pause": { "server": 3 } } } },
+    { "note": "Killed", "do": { "give": { "kill": { "server": 9 } } } },
+    { "do": { "events": 5 } }"#;
+
+#[test]
+fn an_action_of_an_earlier_recording_waits_until_it_is_possible_or_is_listed() {
+    let file = with_steps(r#""edition": 2,"#, TOO_EARLY).unwrap();
+    let mistakes: Vec<_> = file.warnings.iter().map(|warning| warning.mistake.clone()).collect();
+    assert_eq!(mistakes, [Mistake::EarlierRules, Mistake::Impossible("kill server 9".into())]);
+
+    let notes: Vec<_> = file.run.steps().iter().filter_map(|step| Some(step.note.as_ref()?.en.as_str())).collect();
+    assert_eq!(notes, ["Paused", "Killed"]);
+    assert_eq!(file.json["steps"].as_array().unwrap().len(), file.run.steps().len());
+
+    let mut player = Player::of(file.run);
+    player.run_to_end().unwrap();
+    assert!(player.world().view().servers[2].paused);
+}
+
+#[test]
+fn an_action_that_is_refused_in_a_file_of_today_fails() {
+    for more in ["", r#""edition": 5,"#] {
+        let file = with_steps(more, TOO_EARLY).unwrap();
+        assert_eq!(file.warnings, []);
+        assert_eq!(Player::of(file.run).run_to_end().unwrap_err().step, 2);
+    }
 }
 
 #[test]

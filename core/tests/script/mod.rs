@@ -103,8 +103,8 @@ impl Script {
     }
 
     /// Plays it with the rules of an edition, and returns how many events that took.
-    pub fn play_in(&self, edition: Edition) -> u64 {
-        let run = Run::new(self.setup.clone().in_edition(edition))
+    pub fn play_in(&self, _edition: Edition) -> u64 {
+        let run = Run::new(self.setup.clone())
             .named("test".into(), Text::default(), Text::default())
             .with_steps(self.steps.clone());
 

@@ -24,11 +24,10 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(900);
 const MAX_CRATE_BYTES: u64 = 10 << 20;
 
 /// What is copied into crates: the beginning of a path, and the folder that it is put below.
-const BUNDLED: [(&str, &str); 7] = [
+const BUNDLED: [(&str, &str); 6] = [
     ("dist/", "native/bundled"),
     ("static/scenarios/", "native/bundled"),
     ("static/texts/en/scenario-file.json", "native/bundled"),
-    ("static/earlier-scenarios/", "web/model"),
     ("static/scenarios/", "web/model"),
     ("static/search-words.txt", "web/model"),
     ("static/texts/", "web/model"),

@@ -3,7 +3,7 @@
 use super::{Bookmark, BranchLog, Excess, Geometry, Places, RunError, SavedRun, Script};
 use crate::json::to_json;
 use crate::problem::Problem;
-use crate::{base64url, from_base64url, run, setup};
+use crate::{base64url, edition, from_base64url, run, setup};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -81,7 +81,7 @@ struct WrittenBranch {
 }
 
 impl SavedRun {
-    /// As a part of an address. It does without anchors if they would make it too long.
+    /// As a part of an address. It does without most anchors if they would make it too long.
     pub fn to_link(&self) -> String {
         let link = base64url(self.to_json().to_string().as_bytes());
         if link.len() <= MAX_LINK_BYTES {
@@ -90,7 +90,9 @@ impl SavedRun {
 
         let mut plain = self.clone();
         for branch in &mut plain.branches {
-            branch.anchors.clear();
+            // Commands without any anchor would pass for those of 0.1.0.
+            branch.anchors =
+                branch.anchors.first_key_value().map(|(at, anchor)| (*at, anchor.clone())).into_iter().collect();
         }
         if let Script::File(run) = &mut plain.script {
             for step in run.steps_mut() {
@@ -146,8 +148,9 @@ impl SavedRun {
         });
 
         // A file has its own deployment and bug.
-        let of_file = Setup::default().in_edition(self.setup.edition());
-        setup::write(if matches!(self.script, Script::File(_)) { &of_file } else { &self.setup }, &mut json);
+        if !matches!(self.script, Script::File(_)) {
+            setup::write(&self.setup, &mut json);
+        }
         json
     }
 
@@ -167,6 +170,7 @@ impl SavedRun {
         let digest = u64::from_str_radix(&written.digest, 16).map_err(|_| broken("d"))?;
         Ok(SavedRun {
             places: written.places(&setup)?,
+            has_earlier_rules: setup.spec().protocol.is_zookeeper() && written.has_earlier_rules(json, &script),
             setup,
             script,
             branches: written.branches.into_iter().map(read_branch).collect::<Result<_, _>>()?,
@@ -191,13 +195,25 @@ impl Written {
             (None, _) => (own, Script::Free),
             (Some(name), None) => (own, Script::BuiltIn(name.clone())),
             (Some(_), Some(file)) => {
-                let file = run::read(file, "").map_err(wrong_part)?.with_setup(|setup| setup.in_edition(own.edition()));
+                let file = run::read(file, "").map_err(wrong_part)?;
                 require(setup::setting_out_of_range(file.setup()).is_none(), "f")?;
                 (file.setup().clone().with_spec(own.spec().clone()), Script::File(Box::new(file)))
             }
         };
         require(setup::setting_out_of_range(&setup).is_none(), "w")?;
         Ok((setup, script))
+    }
+
+    fn has_earlier_rules(&self, json: &Value, script: &Script) -> bool {
+        if let Some(is_earlier) = edition::is_earlier_in(json) {
+            return is_earlier;
+        }
+
+        let has_commands = self.branches.iter().any(|branch| !branch.commands.is_empty());
+        let has_anchors = self.branches.iter().any(|branch| !branch.anchors.is_empty());
+        let has_digest_of_whole_state = self.digest.len() <= 16 && !self.digest.trim_matches('0').is_empty();
+        let has_earlier_file = matches!(script, Script::File(run) if edition::counts_earlier_events(run, &json["f"]));
+        (has_commands && !has_anchors) || has_digest_of_whole_state || has_earlier_file
     }
 
     fn check(&self) -> Result<(), RunError> {

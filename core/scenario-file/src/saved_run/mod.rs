@@ -17,7 +17,7 @@ pub const ADDRESS_PREFIX: &str = "#/r/";
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SavedRun {
-    /// With a built-in script, only the options and the edition count.
+    /// With a built-in script, only the options count.
     pub setup: Setup,
     pub script: Script,
     /// There is at least one.
@@ -27,6 +27,8 @@ pub struct SavedRun {
     pub moment: u64,
     /// The digest of the view at that moment. The first links have one of the whole state, which can't be compared.
     pub digest: Option<u64>,
+    /// Whether it counts the events of the rules of 0.1.0. It has no anchors then, and goes differently today.
+    pub has_earlier_rules: bool,
     pub bookmarks: Vec<Bookmark>,
     pub places: Places,
 }
@@ -103,6 +105,7 @@ impl SavedRun {
             current: 0,
             moment,
             digest,
+            has_earlier_rules: false,
             bookmarks: Vec::new(),
             places: Places::default(),
         }

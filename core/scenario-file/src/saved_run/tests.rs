@@ -19,6 +19,7 @@ fn run() -> SavedRun {
         current: 1,
         moment: 50,
         digest: Some(0xfeed_0123_4567_89ab),
+        has_earlier_rules: false,
         bookmarks: vec![Bookmark { name: "数据 here".into(), line: 1, moment: 44 }],
         places: Places { geometry: Geometry::Row, moved: vec![(ServerId(2), 0, 1000), (ServerId(3), 125, 480)] },
     }

@@ -1,5 +1,5 @@
 //! Goes to the anchors of a saved run. While its counts of events lead there, they are used. Otherwise the run goes to
-//! the same event, or to the same time if that event no longer happens.
+//! the same event, or to the same time if that event no longer happens. An action that isn't possible there waits.
 
 use crate::scenario::anchor::Anchor;
 use crate::scenario::run::RunAction;
@@ -9,7 +9,7 @@ use crate::sim::trace::{TraceEvent, TraceRecord};
 use alloc::vec::Vec;
 use zebu_protocol::time::Instant;
 
-/// How much later than before an event is still looked for, microseconds. It covers one more timeout.
+/// How much later than before an event is still looked for, or an action still tried, microseconds. It covers one more timeout.
 const PATIENCE_US: u64 = 15_000_000;
 
 /// The moves that a [`Locator`] may try in all. After that it keeps the counts, so no file makes it take long.
@@ -19,6 +19,8 @@ const MAX_MOVES: u64 = 600_000;
 pub trait Moves: Clone {
     /// Makes a move, and returns its records. `None` if nothing will ever happen.
     fn make_move(&mut self) -> Option<Vec<TraceRecord>>;
+    /// Carries out an action, and returns whether it is accepted. One that is refused changes nothing.
+    fn repeat(&mut self, action: &RunAction) -> bool;
     /// The simulated time.
     fn now(&self) -> Instant;
 }
@@ -97,6 +99,23 @@ impl Locator {
         anchor.at_us = now_us;
         anchor.since_us = event.map_or(anchor.since_us, |(_, us, _)| now_us.saturating_sub(*us));
         moves as u64
+    }
+
+    /// After how many moves `run` accepts `action`. `None` if it never does.
+    pub fn wait(&mut self, run: &impl Moves, action: &RunAction) -> Option<u64> {
+        let end_us = run.now().0.saturating_add(PATIENCE_US);
+        let mut run = run.clone();
+        let mut moves = 0;
+
+        while !run.repeat(action) {
+            if self.tried >= MAX_MOVES || run.now().0 > end_us {
+                return None;
+            }
+            run.make_move()?;
+            self.tried += 1;
+            moves += 1;
+        }
+        Some(moves)
     }
 
     fn look(&mut self, anchor: &Anchor, run: &impl Moves, is_enough: impl Fn(&Ahead) -> bool) -> Ahead {

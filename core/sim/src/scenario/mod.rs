@@ -17,6 +17,7 @@ mod setup;
 mod teaching;
 
 pub use anchor::Anchor;
+pub use anchoring::Relocated;
 pub use condition::Condition;
 pub use failure_point::{FailurePoint, LAST_MOMENT};
 pub use fault::{FaultAction, MessageChoice};

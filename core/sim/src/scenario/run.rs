@@ -131,6 +131,10 @@ impl Run {
         &mut self.steps
     }
 
+    pub(super) fn insert_step(&mut self, index: usize, step: RunStep) {
+        self.steps.insert(index, step);
+    }
+
     /// Whether it expects an invariant to be violated.
     pub fn breaks_a_rule(&self) -> bool {
         fn breaks(condition: &Condition) -> bool {

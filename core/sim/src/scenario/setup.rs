@@ -7,7 +7,6 @@ use crate::sim::options::ClientReach;
 use crate::sim::{PublishedBug, World, WorldSpec};
 use alloc::boxed::Box;
 use alloc::sync::Arc;
-use zebu_protocol::edition::Edition;
 
 /// Everything that determines a world at time 0.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -20,11 +19,10 @@ pub struct Setup {
     client_reach: ClientReach,
     has_curator_clients: bool,
     bug: Option<PublishedBug>,
-    edition: Edition,
 }
 
 impl Setup {
-    /// A world with the present rules.
+    /// A world with these options.
     pub fn new(spec: WorldSpec) -> Setup {
         Setup { spec, ..Setup::default() }
     }
@@ -83,7 +81,7 @@ impl Setup {
         Setup { client_reach: if clients_stay { ClientReach::Linked } else { ClientReach::All }, ..self }
     }
 
-    /// Like [`Setup::with_staying_clients`], but in every edition, and also if a stopped server has links to both sides.
+    /// Like [`Setup::with_staying_clients`], but also if a stopped server has links to both sides.
     #[must_use]
     pub fn with_clients_on_islands(self) -> Setup {
         Setup { client_reach: ClientReach::Island, ..self }
@@ -95,12 +93,6 @@ impl Setup {
     #[must_use]
     pub fn with_curator_clients(self, has_curator_clients: bool) -> Setup {
         Setup { has_curator_clients, ..self }
-    }
-
-    /// The same with the rules of another edition.
-    #[must_use]
-    pub fn in_edition(self, edition: Edition) -> Setup {
-        Setup { edition, ..self }
     }
 
     /// The options in effect.
@@ -138,11 +130,6 @@ impl Setup {
         self.bug
     }
 
-    /// The rules of the servers.
-    pub fn edition(&self) -> Edition {
-        self.edition
-    }
-
     /// The world at time 0.
     pub fn world(&self) -> AnyWorld {
         let mut world = self.world_with_empty_disks();
@@ -158,15 +145,14 @@ impl Setup {
     fn world_with_empty_disks(&self) -> AnyWorld {
         let spec = self.spec.clone();
         let mut world = match self.deployment() {
-            Some(deployment) => World::deployed_in(deployment, spec, self.edition, self.has_curator_clients)
-                .expect("the deployment was validated"),
-            None if spec.protocol.is_zookeeper() => World::in_edition(spec, self.edition),
+            Some(deployment) => {
+                World::deployed_in(deployment, spec, zebu_protocol::edition::Edition::CURRENT, self.has_curator_clients)
+                    .expect("the deployment was validated")
+            }
+            None if spec.protocol.is_zookeeper() => World::new(spec),
             None => return AnyWorld::new(spec),
         };
-        // Links of earlier editions open the same lessons, and keep their runs.
-        if self.edition >= Edition::Third || self.has_clients_on_islands() {
-            world.set_client_reach(self.client_reach);
-        }
+        world.set_client_reach(self.client_reach);
         AnyWorld::ZooKeeper(Box::new(world.with_bug(self.bug)))
     }
 }

@@ -113,6 +113,9 @@ fn run_one(which: &str, trace: bool, seed: Option<u64>, build: Build) -> Result<
     if warnings.iter().any(|warning| matches!(warning.mistake, Mistake::Uncheckable(_))) {
         return Err(format!("{which} ran to its end, but a condition could not be checked: see the warning above"));
     }
+    if warnings.iter().any(|warning| matches!(warning.mistake, Mistake::Impossible(_))) {
+        return Err(format!("{which} ran to its end, but without some of its actions: see the warning above"));
+    }
     say!(
         "passed: {} events, {:.1} simulated seconds, trace digest {:016x}",
         player.world().events(),

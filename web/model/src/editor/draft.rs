@@ -60,7 +60,7 @@ impl Draft {
             title: Text::default(),
             about: Text::default(),
             is_bilingual: false,
-            recording: Recording { end: setup.spec().servers.into(), setup, actions: Vec::new() },
+            recording: Recording::new(setup.clone(), Vec::new(), setup.spec().servers.into()),
             start: 0,
             opening: Value::Null,
             passages: Vec::new(),
@@ -83,6 +83,14 @@ impl Draft {
     pub fn first_moment(&self) -> u64 {
         let world = self.recording.setup.spec();
         if self.start == 0 && world.start == StartMode::All { world.servers.into() } else { self.start }
+    }
+
+    /// Moves all that comes after `moment` by so many moves.
+    pub fn postpone_after(&mut self, moment: u64, moves: u64) {
+        let ends = self.passages.iter_mut().map(|passage| &mut passage.end);
+        for later in ends.chain([&mut self.start, &mut self.recording.end]).filter(|at| **at > moment) {
+            *later += moves;
+        }
     }
 
     /// How many passages have ended at `moment`.

@@ -9,7 +9,7 @@ use crate::state::MAX_EDITED_MOMENT;
 use crate::state::State;
 use crate::texts::Lang;
 use serde_json::{Value, json};
-use zebu_core::scenario::{Player, Progress, Run, RunAction, RunStep};
+use zebu_core::scenario::{Player, Progress, Relocated, Run, RunAction, RunStep};
 use zebu_core::state_hash::StateHash;
 use zebu_scenario_file::saved_run::{SavedRun, Script};
 
@@ -34,7 +34,7 @@ pub fn import(lesson: &Lesson) -> Result<Draft, ImportError> {
     let mut draft = Draft {
         title: run.title().clone(),
         about: run.about().clone(),
-        recording: Recording { setup: run.setup().clone(), actions, end: ends.last().copied().unwrap_or(0) },
+        recording: Recording::new(run.setup().clone(), actions, ends.last().copied().unwrap_or(0)),
         ..Draft::new(run.setup().clone())
     };
 
@@ -55,6 +55,27 @@ pub fn import(lesson: &Lesson) -> Result<Draft, ImportError> {
         draft.start = 0;
     }
     Ok(draft)
+}
+
+/// Lets each action of a draft from 0.1.0 wait until it is possible. Returns those that never are.
+pub fn refit(draft: &mut Draft) -> Vec<RunAction> {
+    let steps = draft.recording.actions.iter().cloned().map(RunStep::from).collect();
+    let Relocated { run, waits, impossible } = Run::new(draft.recording.setup.clone()).with_steps(steps).refitted();
+
+    let mut player = Player::of(run.clone());
+    let mut moment = 0;
+    for index in waits {
+        while player.position() < index && player.advance().is_ok() {
+            moment += 1;
+        }
+        // The end of a step is a move too.
+        let RunAction::Events(events) = run.steps()[index].what else { continue };
+        draft.postpone_after(moment, u64::from(events) + 1);
+    }
+
+    draft.recording.actions = run.steps().iter().map(|step| step.what.clone()).collect();
+    draft.recording.has_earlier_rules = false;
+    impossible
 }
 
 /// Gives a scenario the questions back that the reader left out, so that their answers can be marked.

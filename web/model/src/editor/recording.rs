@@ -4,9 +4,8 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use zebu_core::scenario::{Condition, Player, Progress, Run, RunAction, RunStep, Setup};
-use zebu_core::sim::WorldSpec;
 use zebu_core::time::Instant;
-use zebu_scenario_file::setup;
+use zebu_scenario_file::{edition, setup};
 
 /// A world and what is done to it. After the last action, time goes on.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -16,12 +15,14 @@ pub struct Recording {
     pub actions: Vec<RunAction>,
     /// The moment up to which the timeline is filled.
     pub end: u64,
+    /// Whether it counts the events of the rules of 0.1.0, and has yet to be refitted.
+    pub has_earlier_rules: bool,
 }
 
 /// A recording as the browser keeps it.
 #[derive(Serialize, Deserialize)]
 struct Stored {
-    world: WorldSpec,
+    world: Value,
     #[serde(default)]
     extras: Value,
     actions: Vec<RunAction>,
@@ -32,7 +33,7 @@ impl From<Recording> for Stored {
     fn from(recording: Recording) -> Stored {
         let mut extras = json!({});
         setup::write(&recording.setup, &mut extras);
-        Stored { world: recording.setup.spec().clone(), extras, actions: recording.actions, end: recording.end }
+        Stored { world: setup::own_settings(&recording.setup), extras, actions: recording.actions, end: recording.end }
     }
 }
 
@@ -40,12 +41,20 @@ impl TryFrom<Stored> for Recording {
     type Error = String;
 
     fn try_from(Stored { world, extras, actions, end }: Stored) -> Result<Recording, String> {
-        let setup = setup::read(world, &extras, "").map_err(|problem| problem.path().to_owned())?;
-        Ok(Recording { setup, actions, end })
+        // By way of text, so that the lab has only one reader for this type.
+        let spec = serde_json::from_str(&world.to_string()).map_err(|error| error.to_string())?;
+        let setup = setup::read(spec, &extras, "").map_err(|problem| problem.path().to_owned())?;
+
+        let has_earlier_rules = setup.spec().protocol.is_zookeeper() && edition::is_earlier_recording(&extras, &world);
+        Ok(Recording { setup, actions, end, has_earlier_rules })
     }
 }
 
 impl Recording {
+    pub fn new(setup: Setup, actions: Vec<RunAction>, end: u64) -> Recording {
+        Recording { setup, actions, end, has_earlier_rules: false }
+    }
+
     /// A run without words and without an end.
     pub fn script(&self) -> Player {
         let actions = self.actions.iter().cloned().chain([RunAction::Events(u32::MAX)]);

@@ -14,7 +14,6 @@ use crate::settings::{free_setup, free_world};
 use crate::state::MAX_EDITED_MOMENT;
 use crate::state::State;
 use crate::texts::Key;
-use zebu_core::edition::Edition;
 use zebu_core::sim::WorldSpec;
 
 /// The most changes that can be undone.
@@ -82,10 +81,7 @@ impl Editor {
             Edit::ShowDrafts => self.screen = Screen::Drafts(self.drafts.list()),
             Edit::Record(protocol, servers) => {
                 self.drafts.close();
-                self.open(
-                    Draft::new(free_setup(WorldSpec { servers, ..free_world(Edition::CURRENT, protocol) })),
-                    state,
-                );
+                self.open(Draft::new(free_setup(WorldSpec { servers, ..free_world(protocol) })), state);
             }
             Edit::CopyLesson(name) => match scenarios::lesson(&name) {
                 Some(lesson) => self.import(&lesson, false, 0, state),
@@ -94,6 +90,7 @@ impl Editor {
             Edit::OpenFile(text) => self.open_file(&text, 0, state),
             Edit::OpenRun(run) => self.open_file(&run.file, run.start, state),
             Edit::OpenDraft(number) => match self.drafts.open(number) {
+                Some(draft) if draft.recording.has_earlier_rules => self.open_earlier(draft, state),
                 Some(draft) => self.open(draft, state),
                 None => self.tell(Key::EditorRefusedDraft),
             },
@@ -197,6 +194,14 @@ impl Editor {
         if let Some(draft) = self.draft.as_ref().filter(|draft| draft.passages.is_empty()) {
             state.reduce(Action::Seek(draft.recording.end.max(draft.first_moment())));
         }
+    }
+
+    fn open_earlier(&mut self, mut draft: Draft, state: &mut State) {
+        let impossible = lesson_file::refit(&mut draft);
+        self.open(draft, state);
+
+        let key = if impossible.is_empty() { Key::FileEarlierRules } else { Key::ShareImpossible };
+        self.message = Some((key, zebu_scenario_file::list_actions(&impossible)));
     }
 
     fn delete(&mut self, number: u32) {

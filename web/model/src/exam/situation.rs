@@ -9,7 +9,6 @@ use super::remark::{Remark, last_of_each_epoch};
 use crate::settings::{free_setup, free_world};
 use crate::texts::{Key, Texts};
 use zebu_core::collections::BTreeMap;
-use zebu_core::edition::Edition;
 use zebu_core::id::ServerId;
 use zebu_core::scenario::Setup;
 use zebu_core::sim::WorldSpec;
@@ -62,7 +61,7 @@ impl Form {
     }
 
     fn readable_part(&self, mistakes: &mut Mistakes) -> Situation {
-        let usual = free_world(Edition::CURRENT, self.protocol);
+        let usual = free_world(self.protocol);
         let spec = WorldSpec { servers: self.servers, start: StartMode::None, ..usual };
         let running = self.ids().filter(|id| !self.stopped.contains(id)).collect();
         let values = self.read_values(mistakes);

@@ -266,6 +266,10 @@ impl Moves for Driver {
         self.advance().map(|_| released(self.trace()))
     }
 
+    fn repeat(&mut self, action: &RunAction) -> bool {
+        self.repeat(action)
+    }
+
     fn now(&self) -> Instant {
         self.world().now()
     }

@@ -1,8 +1,10 @@
 //! Moves the commands and bookmarks of a saved run to their anchors, after the protocol has changed.
+//!
+//! A command that isn't possible at its moment waits. One that never is possible is left out, and listed.
 
 use crate::history::driver::Driver;
 use zebu_core::scenario::LAST_MOMENT;
-use zebu_core::scenario::{Locator, Moves};
+use zebu_core::scenario::{Locator, Moves, RunAction};
 use zebu_scenario_file::saved_run::{BranchLog, SavedRun};
 
 /// Anchored moments as they were saved and as they are now, in their order.
@@ -17,50 +19,109 @@ impl MovedAnchors {
     }
 }
 
+/// A saved run at the moments that fit today's rules.
+pub struct RelocatedRun {
+    pub run: SavedRun,
+    /// The commands that are left out, each once.
+    pub impossible: Vec<RunAction>,
+}
+
 /// The run with the moments that its anchors have now. `start` is its beginning. `None` if nothing has moved.
-pub fn relocated(saved: &SavedRun, start: &Driver) -> Option<SavedRun> {
-    let (mut run, mut locator) = (saved.clone(), Locator::default());
+pub fn relocated(saved: &SavedRun, start: &Driver) -> Option<RelocatedRun> {
+    let mut run = saved.clone();
+    let mut relocation = Relocation { locator: Locator::default(), impossible: Vec::new() };
     let moved: Vec<MovedAnchors> =
-        run.branches.iter_mut().map(|branch| relocate(branch, start.clone(), &mut locator)).collect();
-    if moved.iter().flat_map(|moved| &moved.0).all(|(saved, now)| saved == now) {
+        run.branches.iter_mut().map(|branch| relocation.move_branch(branch, start.clone())).collect();
+    if run.branches == saved.branches {
         return None;
     }
 
     for bookmark in &mut run.bookmarks {
         bookmark.moment = moved.get(bookmark.line as usize)?.moment(bookmark.moment.min(LAST_MOMENT));
     }
-    (run.moment, run.digest) = (moved.get(run.current)?.moment(run.moment), None);
-    Some(run)
+    run.moment = moved.get(run.current)?.moment(run.moment);
+    run.digest = None;
+    Some(RelocatedRun { run, impossible: relocation.impossible })
 }
 
-fn relocate(branch: &mut BranchLog, mut driver: Driver, locator: &mut Locator) -> MovedAnchors {
-    let mut anchors = std::mem::take(&mut branch.anchors);
-    let mut moments: Vec<u64> = anchors.keys().copied().chain(branch.commands.iter().map(|(at, _)| *at)).collect();
-    zebu_core::collections::order::sort(&mut moments);
-    moments.dedup();
+struct Relocation {
+    locator: Locator,
+    impossible: Vec<RunAction>,
+}
 
-    let (mut moved, mut commands) = (MovedAnchors(Vec::new()), branch.commands.as_mut_slice());
-    locator.restart();
-    for saved in moments {
-        let (last_saved, last) = moved.0.last().copied().unwrap_or_default();
-        let here;
-        (here, commands) = commands.split_at_mut(commands.partition_point(|(at, _)| *at <= saved));
+/// A branch that is played again, and its number of moves.
+struct Replay {
+    driver: Driver,
+    moment: u64,
+}
 
-        let (mut anchor, counted) = (anchors.remove(&saved), saved - last_saved);
-        let action = here.last_mut().map(|(_, action)| action);
-        let moves = anchor.as_mut().map_or(counted, |anchor| locator.locate(anchor, &driver, counted, action));
-        let now = last + (0..moves.min(LAST_MOMENT - last)).map_while(|_| driver.make_move()).count() as u64;
+impl Relocation {
+    fn move_branch(&mut self, branch: &mut BranchLog, driver: Driver) -> MovedAnchors {
+        let mut anchors = std::mem::take(&mut branch.anchors);
+        let mut commands = std::mem::take(&mut branch.commands);
+        let mut moments: Vec<u64> = anchors.keys().copied().chain(commands.iter().map(|(at, _)| *at)).collect();
+        zebu_core::collections::order::sort(&mut moments);
+        moments.dedup();
 
-        // A command that is refused now stays in the run, which says so when it gets there.
-        for (at, action) in here {
-            *at = now;
-            driver.repeat(action);
+        let mut moved = MovedAnchors(Vec::new());
+        let mut replay = Replay { driver, moment: 0 };
+        self.locator.restart();
+        for saved in moments {
+            let mut here: Vec<_> = commands.drain(..commands.partition_point(|(at, _)| *at <= saved)).collect();
+            let counted = saved - moved.0.last().map_or(0, |(last, _)| *last);
+
+            if let Some(mut anchor) = anchors.remove(&saved) {
+                let action = here.last_mut().map(|(_, action)| action);
+                replay.advance(self.locator.locate(&mut anchor, &replay.driver, counted, action));
+                branch.anchors.insert(replay.moment, anchor);
+            } else {
+                replay.advance(counted);
+                replay.await_turn();
+            }
+
+            for (_, action) in here {
+                if self.give(&mut replay, &action) {
+                    branch.commands.push((replay.moment, action));
+                }
+            }
+            moved.0.push((saved, replay.moment));
         }
-        branch.anchors.extend(anchor.map(|anchor| (now, anchor)));
-        moved.0.push((saved, now));
+
+        branch.from = branch.from.map(|(parent, at)| (parent, moved.moment(at)));
+        branch.end = moved.moment(branch.end);
+        moved
     }
 
-    branch.from = branch.from.map(|(parent, at)| (parent, moved.moment(at)));
-    branch.end = moved.moment(branch.end);
-    moved
+    /// Gives a command as soon as that is possible. Returns false if it never is.
+    fn give(&mut self, replay: &mut Replay, action: &RunAction) -> bool {
+        if let Some(moves) = self.locator.wait(&replay.driver, action) {
+            replay.advance(moves);
+        }
+        if replay.driver.repeat(action) {
+            return true;
+        }
+
+        // Branches share their first commands.
+        if !self.impossible.contains(action) {
+            self.impossible.push(action.clone());
+        }
+        false
+    }
+}
+
+impl Replay {
+    fn advance(&mut self, moves: u64) {
+        let end = self.moment.saturating_add(moves).min(LAST_MOMENT);
+        while self.moment < end && self.driver.make_move().is_some() {
+            self.moment += 1;
+        }
+    }
+
+    /// A command during the script of a puzzle would interrupt it, and the puzzle would never begin.
+    fn await_turn(&mut self) {
+        while self.driver.referee().is_some() && self.driver.outcome().is_none() && self.moment < LAST_MOMENT {
+            self.driver.make_move();
+            self.moment += 1;
+        }
+    }
 }

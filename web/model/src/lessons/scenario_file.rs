@@ -96,6 +96,7 @@ fn key_of(phrase: Phrase) -> Key {
         Phrase::InitialState => Key::FileInitialState,
         Phrase::Overridden => Key::FileOverridden,
         Phrase::EarlierRules => Key::FileEarlierRules,
+        Phrase::Impossible => Key::FileImpossible,
         Phrase::NoPassage => Key::FileNoPassage,
         Phrase::DidYouMean => Key::FileDidYouMean,
         Phrase::UseOneOf => Key::FileUseOneOf,

@@ -3,7 +3,6 @@
 
 use crate::lessons::storyboard::Lesson;
 use std::sync::OnceLock;
-use zebu_core::edition::Edition;
 use zebu_core::scenario::Run;
 
 /// The lesson that the first screen leads to. The program always contains it.
@@ -11,9 +10,6 @@ pub const FIRST: &str = env!("ZEBU_FIRST_LESSON");
 
 /// The names and texts of the scenarios in the program.
 static FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/scenarios.rs"));
-
-/// Lessons as they were before the third edition. Links count the steps of these.
-static EARLIER: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/earlier-scenarios.rs"));
 
 /// The names and texts of those that were loaded.
 static LOADED: OnceLock<Vec<(String, String)>> = OnceLock::new();
@@ -47,13 +43,6 @@ pub fn find(name: &str) -> Option<Run> {
 /// The scenario `name` with its pictures; `None` if it doesn't exist.
 pub fn lesson(name: &str) -> Option<Lesson> {
     Lesson::new(find(name)?).ok()
-}
-
-/// Like [`lesson`], with the steps and the rules of any edition.
-pub fn lesson_in(name: &str, edition: Edition) -> Option<Lesson> {
-    let earlier = EARLIER.iter().find(|(other, _)| *other == name && edition < Edition::Third);
-    let run = earlier.map_or_else(|| find(name), |(_, text)| read(text))?;
-    Lesson::new(run.with_setup(|setup| setup.in_edition(edition))).ok()
 }
 
 /// A test reads all built-in scenarios, and shows their mistakes.

@@ -98,7 +98,7 @@ impl Route {
     }
 
     pub fn experiment(experiment: ExperimentSpec) -> Route {
-        RunAddress::new(Source::Experiment(experiment, Default::default())).into()
+        RunAddress::new(Source::Experiment(experiment)).into()
     }
 
     pub fn course(page: Page) -> Route {

@@ -6,11 +6,10 @@ use crate::course::exercise::{Exercise, ROUNDS, Subject};
 use crate::settings::{OBSERVERS, SERVERS};
 use crate::texts::protocols::{PROTOCOLS, protocol_key};
 use std::fmt;
-use zebu_core::edition::Edition;
 use zebu_core::explore::ExperimentSpec;
 use zebu_core::id::ServerId;
 use zebu_core::sim::spec::{ElectionTimeout, Protocol};
-use zebu_scenario_file::experiment;
+use zebu_scenario_file::{edition, experiment};
 
 /// The furthest moment that an address may ask for.
 pub const FURTHEST: u64 = zebu_core::scenario::LAST_MOMENT;
@@ -36,6 +35,8 @@ pub struct RunAddress {
     pub you: Option<ServerId>,
     /// The name of a path through the course.
     pub path: Option<String>,
+    /// It was made for the rules of 0.1.0, so its run goes differently today.
+    pub has_earlier_rules: bool,
 }
 
 /// Where a run comes from.
@@ -48,7 +49,7 @@ pub enum Source {
     /// `#/r/LINK`, with the lesson to show if the link is damaged.
     Saved { link: String, scenario: Option<String> },
     /// `#/run/two-sites?crash=site:A`
-    Experiment(ExperimentSpec, Edition),
+    Experiment(ExperimentSpec),
     /// `#/turn/one-write?seed=3&round=2`
     Exercise(Exercise),
 }
@@ -60,7 +61,6 @@ pub struct Settings {
     pub observers: Option<u32>,
     pub protocol: Protocol,
     pub seed: Option<u64>,
-    pub edition: Edition,
     /// Free mode begins with clients and znodes, although the address names a seed or a moment.
     pub is_ready: bool,
     /// Play a lesson to its end at once.
@@ -71,14 +71,23 @@ pub struct Settings {
 
 impl RunAddress {
     pub fn new(source: Source) -> RunAddress {
-        RunAddress { source, step: None, paused: false, question: false, follows: false, you: None, path: None }
+        RunAddress {
+            source,
+            step: None,
+            paused: false,
+            question: false,
+            follows: false,
+            you: None,
+            path: None,
+            has_earlier_rules: false,
+        }
     }
 
     /// Whether it asks for free mode, and names neither a particular run nor a place in one. All other addresses of
     /// free mode count from time 0 of an empty ensemble, unless they have `ready`.
     pub fn is_any_free_run(&self) -> bool {
         let Source::Free(settings) = &self.source else { return false };
-        let names_run = settings.seed.is_some() || settings.edition != Edition::CURRENT;
+        let names_run = settings.seed.is_some();
         let names_place = self.step.is_some() || self.paused || self.follows || self.you.is_some();
         !names_run && !names_place
     }
@@ -95,13 +104,16 @@ impl RunAddress {
                 ("follow", _) => run.follows = true,
                 ("you", id) => run.you = Some(ServerId(id.parse().map_err(|_| wrong(option))?)),
                 ("path", name) => run.path = Some(name.into()),
+                ("v", number) => {
+                    run.has_earlier_rules = edition::is_earlier_in_address(number).ok_or_else(|| wrong(option))?
+                }
                 _ => own.push(option),
             }
         }
 
         run.source = match path.split_once('/').unwrap_or((path, "")) {
-            ("", _) | ("free", "") => Source::Free(Settings::parse(&own, run.step)?),
-            ("s", name) if is_name(name) => Source::Lesson(name.into(), Settings::parse(&own, run.step)?),
+            ("", _) | ("free", "") => Source::Free(Settings::parse(&own)?),
+            ("s", name) if is_name(name) => Source::Lesson(name.into(), Settings::parse(&own)?),
             ("r", link) => {
                 let name = |option: &&str| {
                     let name = option.strip_prefix("scenario=").filter(|name| is_name(name));
@@ -114,8 +126,7 @@ impl RunAddress {
             }
             ("run", _) => {
                 let address = format!("#/{path}?{}", own.join("&"));
-                let (experiment, edition) = experiment::parse_with_edition(&address).map_err(wrong)?;
-                Source::Experiment(experiment, edition)
+                Source::Experiment(experiment::parse(&address).map_err(wrong)?)
             }
             _ => return Err(wrong(path)),
         };
@@ -139,8 +150,8 @@ fn parse_exercise(subject: Subject, options: &[&str]) -> Result<Exercise, RouteE
 }
 
 impl Settings {
-    fn parse(options: &[&str], step: Option<u64>) -> Result<Settings, RouteError> {
-        let (mut settings, mut timeout, mut edition) = (Settings::default(), None, None);
+    fn parse(options: &[&str]) -> Result<Settings, RouteError> {
+        let (mut settings, mut timeout) = (Settings::default(), None);
         for option in options {
             let (key, value) = option.split_once('=').unwrap_or((option, ""));
             let within = |text: &str, (low, high)| text.parse().ok().filter(|n: &u32| (low..=high).contains(n));
@@ -151,7 +162,6 @@ impl Settings {
                 "seed" => value.parse().ok().map(|seed| settings.seed = Some(seed)),
                 "ready" => value.is_empty().then(|| settings.is_ready = true),
                 "run" => (value == "end").then(|| settings.run_to_end = true),
-                "v" => value.parse().ok().and_then(Edition::numbered).map(|named| edition = Some(named)),
                 "protocol" => {
                     PROTOCOLS.iter().find(|(name, _)| *name == value).map(|(_, found)| settings.protocol = *found)
                 }
@@ -165,18 +175,12 @@ impl Settings {
             understood.ok_or_else(|| wrong(option))?;
         }
 
-        settings.edition = edition.unwrap_or(settings.implied_edition(step));
         match (&mut settings.protocol, timeout) {
             (Protocol::Raft { timeout_ms, .. }, Some((timeout, _))) => *timeout_ms = timeout,
             (_, Some((_, option))) => return Err(wrong(option)),
             (_, None) => {}
         }
         Ok(settings)
-    }
-
-    /// Only a seed or a step names one particular run, which has to stay as it was first released.
-    fn implied_edition(&self, step: Option<u64>) -> Edition {
-        if self.seed.is_some() || step.is_some() { Edition::First } else { Edition::CURRENT }
     }
 
     fn write(&self, mut address: AddressWriter, step: Option<u64>) -> AddressWriter {
@@ -194,10 +198,6 @@ impl Settings {
 
         address.value("seed", self.seed);
         address.value("step", step);
-        // The other protocols are the same in all editions.
-        if self.protocol.is_zookeeper() && self.edition != self.implied_edition(step) {
-            address.option(&format!("v={}", self.edition.number()));
-        }
 
         address.flag("ready", self.is_ready);
         address.flag("run=end", self.run_to_end);
@@ -218,7 +218,7 @@ impl Source {
                 address.value("scenario", scenario.as_ref());
                 address
             }
-            Source::Experiment(run, edition) => AddressWriter::after(experiment::link_in(run, *edition)),
+            Source::Experiment(run) => AddressWriter::after(experiment::link(run)),
             Source::Exercise(Exercise { subject, seed, round }) => {
                 let mut address = AddressWriter::exercise(subject.lesson(), *seed);
                 address.value("round", (*round > 0).then_some(round + 1));

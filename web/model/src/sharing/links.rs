@@ -5,8 +5,7 @@ use crate::history::preparation;
 use crate::history::timeline::Timeline;
 use crate::lessons::scenarios;
 use crate::route::{FURTHEST, Route, RunAddress, Settings, Source};
-use crate::settings::{free_world, lesson_world};
-use zebu_core::edition::Edition;
+use crate::settings::free_world;
 use zebu_core::explore::ExperimentSpec;
 use zebu_core::scenario::{RunAction, Setup};
 use zebu_core::sim::WorldSpec;
@@ -21,10 +20,9 @@ pub fn short(run: &SavedRun) -> Option<RunAddress> {
         return None;
     }
 
-    let edition = run.setup.edition();
     if let Some(experiment) = experiment(&run.setup, &branch.commands).filter(|_| run.script == Script::Free) {
         let step = (1..=FURTHEST).contains(&run.moment).then_some(run.moment);
-        return Some(RunAddress { step, ..RunAddress::new(Source::Experiment(experiment, edition)) });
+        return Some(RunAddress { step, ..RunAddress::new(Source::Experiment(experiment)) });
     }
     let setup = &run.setup;
     let has_extras = setup.deployment().is_some() || setup.bug().is_some() || setup.initial_state().is_some();
@@ -33,9 +31,7 @@ pub fn short(run: &SavedRun) -> Option<RunAddress> {
         return None;
     }
 
-    // The first two editions differ only in their settings.
-    in_edition(run, edition, is_ready)
-        .or_else(|| in_edition(run, Edition::First, is_ready).filter(|_| edition == Edition::Second))
+    with_usual_settings(run, is_ready)
 }
 
 /// Whether these commands are those with which free mode begins, at the same moments, and no others.
@@ -71,23 +67,21 @@ fn experiment(setup: &Setup, commands: &[(u64, RunAction)]) -> Option<Experiment
     Some(experiment)
 }
 
-/// The short address, if the run has the settings of this edition.
-fn in_edition(run: &SavedRun, edition: Edition, is_ready: bool) -> Option<RunAddress> {
+/// The short address, if the run has the settings that such an address stands for.
+fn with_usual_settings(run: &SavedRun, is_ready: bool) -> Option<RunAddress> {
     let spec = run.setup.spec();
     let settings = |usual: WorldSpec| {
         let seed = (spec.seed != usual.seed).then_some(spec.seed);
         let is_usual = *spec == WorldSpec { seed: spec.seed, trace: spec.trace, ..usual };
-        is_usual.then_some(Settings { seed, edition, ..Settings::default() })
+        is_usual.then_some(Settings { seed, ..Settings::default() })
     };
 
     let source = match &run.script {
         Script::File(_) => return None,
-        Script::BuiltIn(name) => {
-            Source::Lesson(name.clone(), settings(lesson_world(edition, &scenarios::lesson_in(name, edition)?.run))?)
-        }
+        Script::BuiltIn(name) => Source::Lesson(name.clone(), settings(scenarios::find(name)?.setup().spec().clone())?),
         Script::Free => {
             let WorldSpec { servers, observers, protocol, .. } = *spec;
-            let usual = settings(WorldSpec { servers, observers, ..free_world(edition, protocol) })?;
+            let usual = settings(WorldSpec { servers, observers, ..free_world(protocol) })?;
             Source::Free(Settings {
                 servers: Some(servers),
                 observers: (observers > 0).then_some(observers),
@@ -98,8 +92,7 @@ fn in_edition(run: &SavedRun, edition: Edition, is_ready: bool) -> Option<RunAdd
         }
     };
 
-    // Without a step, an address of the first edition would begin a new run.
-    let step = (run.moment > 0 || is_ready || edition == Edition::First).then_some(run.moment);
+    let step = (run.moment > 0 || is_ready).then_some(run.moment);
     let mut address = RunAddress { step, ..RunAddress::new(source) };
 
     // Without its seed, an empty ensemble would open with clients and znodes.
@@ -178,8 +171,8 @@ mod tests {
         for hash in [
             "#/s/leader-crash?step=300",
             "#/s/leader-crash?seed=9&step=120",
-            "#/s/lock-queue?step=120&v=2",
-            "#/?step=120&v=2",
+            "#/s/lock-queue?step=120",
+            "#/?step=120",
             "#/?step=0",
             "#/?servers=3&observers=1&seed=7&step=200",
             "#/?servers=5&protocol=paxos&step=50",

@@ -11,7 +11,7 @@ use zebu_core::sim::deployment::{Location, Preset};
 use zebu_core::sim::timed_fault::{FailureSpec, FaultChange, FaultSpec};
 use zebu_scenario_file::experiment;
 
-const OUTAGE: &str = "#/run/two-sites?seed=1&cut-off=site:A,after:3000,for:30000&v=5";
+const OUTAGE: &str = "#/run/two-sites?seed=1&cut-off=site:A,after:3000,for:30000";
 const SITE: &str = "北京 & <b>";
 
 fn skip(state: &mut State, seconds: u32) {

@@ -79,7 +79,7 @@ fn every_way_into_free_mode_begins_with_clients_and_znodes() {
 
 #[test]
 fn addresses_of_a_particular_run_and_embeds_begin_empty() {
-    for options in ["seed=22&v=5", "seed=7", "step=0", "paused", "follow", "you=2", "v=4", "protocol=raft"] {
+    for options in ["seed=22", "seed=7", "step=0", "paused", "follow", "you=2", "protocol=raft"] {
         let state = State::at(&format!("#/free?{options}"));
         assert_eq!((state.view().at.0, state.view().clients.len()), (0, 0), "{options}");
 

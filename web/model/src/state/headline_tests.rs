@@ -237,7 +237,7 @@ fn the_headline_is_true_while_a_passage_plays() {
 #[test]
 fn the_headline_announces_a_commit_in_the_frame_that_shows_it() {
     for delay in 0..6 {
-        let mut state = State::at("#/?servers=5&seed=3&v=5&step=300");
+        let mut state = State::at("#/?servers=5&seed=3&step=300");
         state.act(Action::Play);
         (0..delay * 7).for_each(|_| _ = judged_frame(&mut state));
         ask(&mut state, "create /x apple");

@@ -38,8 +38,7 @@ pub struct OpenLesson {
 
 impl OpenLesson {
     pub(super) fn new(lesson: Lesson) -> OpenLesson {
-        let is_built_in =
-            scenarios::lesson_in(lesson.run.name(), lesson.run.setup().edition()).as_ref() == Some(&lesson);
+        let is_built_in = scenarios::lesson(lesson.run.name()).as_ref() == Some(&lesson);
         OpenLesson {
             lesson,
             is_built_in,

@@ -5,6 +5,7 @@ use crate::lessons::storyboard::ShowError;
 use crate::state::error_texts;
 use crate::texts::{Key, Texts};
 use zebu_core::id::ServerId;
+use zebu_core::scenario::RunAction;
 use zebu_core::sim::CommandError;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::timed_fault::{FaultChange, TimedFaultError};
@@ -107,6 +108,14 @@ pub struct Notice {
 impl Notice {
     pub(super) fn new(key: Key) -> Notice {
         Notice { key, values: Vec::new(), subject: Subject::of(key).map(Box::new), fact: None }
+    }
+
+    /// That a saved run goes differently now: with the actions that it has lost, or else in the words of `key`.
+    pub(super) fn of_changed_run(key: Key, impossible: &[RunAction]) -> Notice {
+        if impossible.is_empty() {
+            return Notice::new(key);
+        }
+        Notice::new(Key::ShareImpossible).with("what", zebu_scenario_file::list_actions(impossible))
     }
 
     pub(super) fn about(self, subject: Subject) -> Notice {

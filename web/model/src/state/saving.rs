@@ -7,13 +7,12 @@ use crate::history::timeline::Timeline;
 use crate::lessons::scenarios;
 use crate::lessons::storyboard::Lesson;
 use crate::route::Settings;
-use crate::settings::{free_setup, free_world, lesson_world};
+use crate::settings::{free_setup, free_world};
 use crate::state::mode::Mode;
 use crate::state::notice::Notice;
 use crate::state::playback::Playback;
 use crate::state::time_travel::{PendingRun, Return, TimeTravel};
 use crate::texts::Key;
-use zebu_core::edition::Edition;
 use zebu_core::scenario::{Run, RunAction, RunStep, Setup};
 use zebu_core::sim::WorldSpec;
 use zebu_core::typed::trace::TraceRecord;
@@ -27,7 +26,7 @@ pub(super) fn saved_run(playback: &Playback, mode: &Mode, time: &TimeTravel, opt
     let (setup, script) = match mode.lesson() {
         None => (playback.setup.clone(), Script::Free),
         Some(open) if open.is_built_in => {
-            let setup = Setup::new(playback.setup.spec().clone()).in_edition(playback.setup.edition());
+            let setup = Setup::new(playback.setup.spec().clone());
             (setup, Script::BuiltIn(open.lesson.run.name().into()))
         }
         Some(open) => (playback.setup.clone(), Script::File(Box::new(open.lesson.run.clone()))),
@@ -121,21 +120,20 @@ pub(super) fn lesson_of(run: &SavedRun) -> Result<Option<Lesson>, Notice> {
     match &run.script {
         Script::Free => Ok(None),
         Script::File(file) => Ok(Some(Lesson::new((**file).clone())?)),
-        Script::BuiltIn(name) => built_in_lesson(name, run.setup.edition()).map(Some),
+        Script::BuiltIn(name) => built_in_lesson(name).map(Some),
     }
 }
 
 /// What an address begins with: the lesson of this name, or free mode.
 pub(super) fn beginning(name: Option<&str>, settings: &Settings) -> Result<(Setup, Option<Lesson>), Notice> {
-    let edition = settings.edition;
-    let lesson = name.map(|name| built_in_lesson(name, edition)).transpose()?;
+    let lesson = name.map(built_in_lesson).transpose()?;
     let setup = match &lesson {
-        Some(lesson) => lesson.run.setup().clone().with_spec(lesson_world(edition, &lesson.run)),
+        Some(lesson) => lesson.run.setup().clone(),
         None => {
-            let usual = free_world(edition, settings.protocol);
+            let usual = free_world(settings.protocol);
             let servers = settings.servers.unwrap_or(usual.servers);
             let observers = settings.observers.unwrap_or(0);
-            free_setup(WorldSpec { servers, observers, ..usual }).in_edition(edition)
+            free_setup(WorldSpec { servers, observers, ..usual })
         }
     };
 
@@ -143,8 +141,8 @@ pub(super) fn beginning(name: Option<&str>, settings: &Settings) -> Result<(Setu
     Ok((setup.with_seed(seed), lesson))
 }
 
-fn built_in_lesson(name: &str, edition: Edition) -> Result<Lesson, Notice> {
-    scenarios::lesson_in(name, edition).ok_or_else(|| Notice::new(Key::ErrorScenario).with("name", name))
+fn built_in_lesson(name: &str) -> Result<Lesson, Notice> {
+    scenarios::lesson(name).ok_or_else(|| Notice::new(Key::ErrorScenario).with("name", name))
 }
 
 /// Takes over the branches and bookmarks of a saved run. Returns the way to its moment.

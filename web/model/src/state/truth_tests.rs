@@ -61,7 +61,7 @@ fn numbers_after(text: &str, before: &str) -> Option<Vec<usize>> {
 fn headline_counts_and_picture_agree_at_every_event_of_runs_with_faults() {
     let mut compared = 0;
     for seed in 1..=10 {
-        let (mut state, mut dice) = (State::at(&format!("#/?seed={seed}&v=4&paused")), Rng::new(seed));
+        let (mut state, mut dice) = (State::at(&format!("#/?seed={seed}&paused")), Rng::new(seed));
         for step in 1..=700 {
             let [server, to] = [(); 2].map(|()| ServerId(dice.between(1, 5).cast_signed()));
             let leader = state.playback.leader().map_or(server, |leader| leader.id);

@@ -54,7 +54,7 @@ fn assert_behind_wall(state: &State, client: &ClientView) {
 }
 
 #[test]
-fn each_kind_of_wall_holds_old_and_new_clients_in_each_edition() {
+fn each_kind_of_wall_holds_old_and_new_clients() {
     let cut = |to| Command::Cut { from: LONELY, to: ServerId(to), both: true };
     let walls = [
         vec![partition()],
@@ -63,7 +63,7 @@ fn each_kind_of_wall_holds_old_and_new_clients_in_each_edition() {
         vec![Command::Kill { server: ServerId(2) }, cut(3), cut(4), cut(5)],
     ];
 
-    for address in ["#/?paused", "#/?paused&seed=7", "#/?paused&v=2"] {
+    for address in ["#/?paused", "#/?paused&seed=7"] {
         for wall in &walls {
             let mut state = with_client(address);
             give(&mut state, wall.clone());

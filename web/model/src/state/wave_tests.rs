@@ -12,7 +12,7 @@ use zebu_core::typed::message::MessageKind;
 const FRAME: f64 = 0.05;
 
 pub(super) fn settled(options: &str) -> State {
-    let mut state = State::at(&format!("#/?{options}&v=5&paused"));
+    let mut state = State::at(&format!("#/?{options}&paused"));
     state.act(Action::Time(TimeAction::Skip(3)));
     state
 }

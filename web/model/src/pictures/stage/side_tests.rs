@@ -143,7 +143,7 @@ fn random_action(state: &State, dice: &mut Rng, value: u32) -> Action {
 fn strip_and_meter_agree_with_the_headline_in_random_runs() {
     let mut checked = Checked::new();
     for seed in 1..=12 {
-        let mut state = elected(&format!("seed={seed}&v=5"));
+        let mut state = elected(&format!("seed={seed}"));
         let mut dice = Rng::new(seed);
         for value in 10..26 {
             let action = random_action(&state, &mut dice, value);
@@ -229,8 +229,7 @@ fn the_notes_of_a_partition_end_when_the_sides_are_one_ensemble_again() {
 #[test]
 fn a_server_with_a_full_disk_is_not_called_looking() {
     for id in [1, 3] {
-        let mut state =
-            State::at(&format!("#/run/two-sites?seed=1&full-disk=server:{id},after:500,for:8000&v=5&paused"));
+        let mut state = State::at(&format!("#/run/two-sites?seed=1&full-disk=server:{id},after:500,for:8000&paused"));
         state.act(Action::Time(TimeAction::Skip(5)));
         let words =
             |state: &State| check::words(&Stage::still(&Scene { size: (1280.0, 520.0), ..state.scene() }).drawing);

@@ -169,7 +169,7 @@ fn the_latest_story_has_room_after_many_others() {
 #[test]
 fn a_healthy_minute_is_mostly_led() {
     for protocol in ["zookeeper", "raft", "paper-zab"] {
-        let mut state = State::at(&format!("#/free?protocol={protocol}&seed=3&v=5&paused"));
+        let mut state = State::at(&format!("#/free?protocol={protocol}&seed=3&paused"));
         wait(&mut state, 60);
 
         let periods = state.overview().periods;
@@ -194,7 +194,7 @@ fn dragging_reaches_every_moment_and_both_ends() {
 
 #[test]
 fn under_load_the_timeline_is_linear_in_time() {
-    let mut state = State::at("#/run/two-sites?seed=1&crash=site:A,after:500&v=5&paused");
+    let mut state = State::at("#/run/two-sites?seed=1&crash=site:A,after:500&paused");
     state.act(Action::Time(TimeAction::Skip(2)));
     let history = state.timeline().history();
     let (axis, end) = (Axis::of(history), state.timeline().measurements().0.0 as f64);

@@ -58,7 +58,7 @@ impl State {
 
     fn open_address(&mut self, address: RunAddress) {
         let is_any_run = address.is_any_free_run() && !self.layout.is_embedded;
-        let RunAddress { source, step, paused, question, follows, you, path } = address;
+        let RunAddress { source, step, paused, question, follows, you, path, has_earlier_rules } = address;
         match source {
             Source::Free(settings) => {
                 let is_ready = settings.is_ready || is_any_run;
@@ -66,7 +66,7 @@ impl State {
             }
             Source::Lesson(name, settings) => self.begin_named(Some(name), &settings, step, paused),
             Source::Saved { link, scenario } => self.open_link(&link, scenario, step),
-            Source::Experiment(experiment, edition) => self.begin_experiment(experiment, edition, step, paused),
+            Source::Experiment(experiment) => self.begin_experiment(experiment, step, paused),
             Source::Exercise(exercise) => {
                 self.begin_exercise(exercise);
                 // Only earlier versions wrote a step, and their exercises were other runs.
@@ -76,6 +76,9 @@ impl State {
             }
         }
 
+        if has_earlier_rules && self.spec().protocol.is_zookeeper() {
+            self.notify(Notice::new(Key::ShareEarlier));
+        }
         if follows || you.is_some() {
             self.follow_as(you);
         }

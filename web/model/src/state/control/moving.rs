@@ -1,7 +1,7 @@
 //! Moves the run, and keeps all parts at its moment.
 
 use crate::action::view_options::ViewAction;
-use crate::history::relocation::relocated;
+use crate::history::relocation::{RelocatedRun, relocated};
 use crate::history::run_until::{Goal, RunUntil};
 use crate::state::effect::Effect;
 use crate::state::following::Following;
@@ -167,12 +167,12 @@ impl State {
         if saved.digest.is_none_or(|digest| digest == self.playback.timeline.world().view().digest()) {
             return;
         }
-        let Some(run) = relocated(saved, &self.mode.driver(&self.playback.setup)) else {
+        let Some(RelocatedRun { run, impossible }) = relocated(saved, &self.mode.driver(&self.playback.setup)) else {
             return self.notify(Notice::new(Key::ShareDiffers));
         };
 
         self.forget_time();
-        self.notify(Notice::new(Key::FileRelocated));
+        self.notify(Notice::of_changed_run(Key::FileRelocated, &impossible));
         self.go_to_saved(run);
     }
 }

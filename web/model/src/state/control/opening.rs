@@ -18,7 +18,6 @@ use crate::state::mode::Mode;
 use crate::state::notice::Notice;
 use crate::state::{State, command_input, experiment, saving};
 use crate::texts::{Key, Texts, deployments};
-use zebu_core::edition::Edition;
 use zebu_core::explore::ExperimentSpec;
 use zebu_core::id::ServerId;
 use zebu_core::scenario::{Run, Setup};
@@ -237,15 +236,9 @@ impl State {
         }
     }
 
-    pub(super) fn begin_experiment(
-        &mut self,
-        experiment: ExperimentSpec,
-        edition: Edition,
-        step: Option<u64>,
-        paused: bool,
-    ) {
+    pub(super) fn begin_experiment(&mut self, experiment: ExperimentSpec, step: Option<u64>, paused: bool) {
         match experiment.clone().into_run() {
-            Ok(run) => self.begin(run.setup().clone().in_edition(edition), None),
+            Ok(run) => self.begin(run.setup().clone(), None),
             Err(error) => {
                 self.begin_free();
                 return self.notify(

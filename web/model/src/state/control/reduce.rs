@@ -9,7 +9,6 @@ use crate::state::mode::Mode;
 use crate::state::notice::Notice;
 use crate::state::{State, command_input, layout, puzzle, time_travel};
 use crate::texts::Key;
-use zebu_core::edition::Edition;
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::Command;
 
@@ -106,7 +105,7 @@ impl State {
             }
 
             Action::Setup { servers, observers, seed, broken, bug, protocol, reconfig } => {
-                let usual = free_world(Edition::CURRENT, protocol);
+                let usual = free_world(protocol);
                 self.set_up(WorldSpec { servers, observers, seed, broken, reconfig, ..usual }, bug)
             }
             Action::Reset => self.reset(),

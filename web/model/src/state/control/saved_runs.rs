@@ -44,9 +44,17 @@ impl State {
     }
 
     pub(in crate::state) fn open_run(&mut self, mut run: SavedRun) {
-        let moved_file = if let Script::File(file) = &run.script { file.relocated() } else { None };
-        let has_moved = moved_file.is_some();
-        run.script = moved_file.map_or(run.script, |file| Script::File(Box::new(file)));
+        let moved_file = match &run.script {
+            Script::File(file) if run.has_earlier_rules => Some(file.refitted()),
+            Script::File(file) => file.relocated(),
+            Script::Free | Script::BuiltIn(_) => None,
+        };
+        let has_changed = run.has_earlier_rules || moved_file.is_some();
+        let mut impossible = Vec::new();
+        if let Some(file) = moved_file {
+            run.script = Script::File(Box::new(file.run));
+            impossible = file.impossible;
+        }
 
         let lesson = match saving::lesson_of(&run) {
             Ok(lesson) => lesson,
@@ -58,10 +66,14 @@ impl State {
 
         let of_lesson = lesson.as_ref().map(|lesson| lesson.run.setup().clone().with_spec(run.setup.spec().clone()));
         self.begin(of_lesson.unwrap_or_else(|| run.setup.clone()), lesson);
-        if has_moved {
-            self.notify(Notice::new(Key::FileRelocated));
+        if has_changed {
+            let why = if run.has_earlier_rules { Key::ShareEarlier } else { Key::FileRelocated };
             run.digest = None;
-            run = relocated(&run, &self.mode.driver(&self.playback.setup)).unwrap_or(run);
+            if let Some(moved) = relocated(&run, &self.mode.driver(&self.playback.setup)) {
+                run = moved.run;
+                impossible.extend(moved.impossible);
+            }
+            self.notify(Notice::of_changed_run(why, &impossible));
         }
         self.go_to_saved(run);
     }

@@ -101,7 +101,7 @@ fn the_question_decides_in_free_runs_with_faults() {
     for seed in 1..=4 {
         let mut rng = Rng::new(seed);
         let (servers, observers) = (rng.between(3, 5), rng.below(2));
-        let mut state = State::at(&format!("#/?servers={servers}&observers={observers}&seed={seed}&v=5&paused&follow"));
+        let mut state = State::at(&format!("#/?servers={servers}&observers={observers}&seed={seed}&paused&follow"));
 
         for write in 0..30 {
             let you = ServerId(rng.between(1, servers + observers).cast_signed());

@@ -172,7 +172,7 @@ fn a_wrong_choice_without_a_broken_rule_gets_a_reason_and_the_run_goes_on() {
 #[test]
 fn any_answer_at_any_server_of_a_free_run_can_be_given() {
     for (seed, you) in (1..=5).map(|seed| (seed, ServerId(seed))) {
-        let mut state = State::at(&format!("#/?seed={seed}&v=4&paused&you={you}"));
+        let mut state = State::at(&format!("#/?seed={seed}&paused&you={you}"));
         let mut decisions = 0;
         for round in 0..3 {
             while let Some(right) = next_decision(&mut state) {
@@ -212,7 +212,7 @@ fn a_fault_while_a_message_travels_ends_its_question() {
 
 #[test]
 fn links_keep_the_view_and_the_place() {
-    let mut free = State::at("#/?servers=3&step=40&v=4");
+    let mut free = State::at("#/?servers=3&step=40");
     free.act(Action::NextMessage);
     for you in [None, Some(ServerId(2))] {
         free.act(Action::View(ViewAction::TakePlace(you)));

@@ -41,7 +41,7 @@ fn centre(state: &State, server: i64) -> Point {
 }
 
 fn with_client_at_server_1(settings: &str) -> State {
-    let mut state = State::at(&format!("#/?step=300&v=5&{settings}"));
+    let mut state = State::at(&format!("#/?step=300&{settings}"));
     state.reduce(Action::Resize(1280.0, 520.0));
     state.reduce(Action::Command(Command::Connect { client: ClientId(0), server: ServerId(1) }));
     step_until(&mut state, |state| state.view().clients[0].connected);
