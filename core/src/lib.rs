@@ -180,8 +180,8 @@
 pub use zebu_client::{client, recipe};
 #[doc(inline)]
 pub use zebu_protocol::{
-    auth, client_conn, config, disk, disk_integrity, edition, effect, error, id, input, lineage, processor,
-    protocol_event, server, space, status, time, tree, wire, zab,
+    auth, client_conn, config, disk, disk_integrity, effect, error, id, input, lineage, processor, protocol_event,
+    server, space, status, time, tree, wire, zab,
 };
 #[doc(hidden)]
 pub use zebu_protocol::{collections, rng, state_hash};

@@ -3,7 +3,6 @@
 
 use crate::script::Script;
 use serde_json::{Value, json};
-use zebu_core::edition::Edition;
 
 const THREE: &[u8] = &[1, 2, 3];
 const FOUR: &[u8] = &[1, 2, 3, 4];
@@ -226,7 +225,9 @@ fn a_voter_without_a_candidate_joins_the_lower_round_of_the_others() {
     script.write(THREE).stop(&[1]).press(json!({ "damage": { "server": 1, "what": "middle-of-log" } }));
     // It loses its leader before it is repaired, and begins a second round.
     script.press(hold_next("LEADERINFO", 3)).press(json!({ "restart": 1 })).run(500).stop(&[2, 3]).run(1000);
-    script.start(&[2]).write(&[1, 2]).play_in_both_elections();
+    script.start(&[2]).write(&[1, 2]).play();
+    // Between two of Zebu's servers, rules 9 and 10 would end the stall too.
+    script.play_with_apache(&[2]);
 }
 
 #[test]
@@ -238,10 +239,7 @@ fn a_future_voter_that_missed_the_open_change_joins_the_lower_round_of_the_other
             .operate(&[3], json!({ "reconfig": { "voters": FOUR } }));
         script.until(json!({ "members": { "at": "2,3", "voters": THREE, "proposed": FOUR } })).run(100);
         script.stop(THREE).step(json!({ "give": { "reset": { "a": 3, "b": 4 } } })).run(1000).start(&[2, 3]);
-        script
-            .until(json!({ "members": { "at": "2,3,4", "voters": FOUR } }))
-            .write(&[2, 3, 4])
-            .play_in_both_elections();
+        script.until(json!({ "members": { "at": "2,3,4", "voters": FOUR } })).write(&[2, 3, 4]).play();
     }
 }
 
@@ -379,7 +377,7 @@ fn a_server_repeats_its_vote_however_often_it_hears_another() {
     // Only a vote that was sent is in flight. With contacts, an inquiry would ask for it and hide the error.
     let sent =
         json!({ "trouble": { "message": { "which": { "kind": "VOTE", "from": 5, "to": 1 }, "act": "duplicate" } } });
-    script.run(2200).press(sent).play_in(Edition::Second);
+    script.run(2200).press(sent).play_with_apache(&[1]);
 }
 
 #[test]

@@ -24,7 +24,6 @@ pub mod collections;
 pub mod config;
 pub mod disk;
 pub mod disk_integrity;
-pub mod edition;
 pub mod effect;
 pub mod error;
 pub mod id;

@@ -1,7 +1,6 @@
 //! Ensembles in which only some links work.
 
 use super::*;
-use zebu_core::edition::Edition;
 use zebu_core::rng::Rng;
 use zebu_core::zab::NoLeader;
 
@@ -135,27 +134,40 @@ fn five_servers_elect_in_one_way_graphs() {
     }
 }
 
-/// Five servers, of which `old` have the rules of the release before.
-fn mixed(old: &[i64]) -> World {
-    let mut world = World::new(WorldSpec { init_limit: 10, ..spec(5, 2000, 7) });
-    old.iter().for_each(|id| world.install_edition(ServerId(*id), Edition::Second));
+/// An ensemble in which these servers elect as Apache's do.
+fn mixed(servers: u32, apache: &[i64]) -> World {
+    let mut world = World::new(WorldSpec { init_limit: 10, ..spec(servers, 2000, 7) });
+    for server in apache {
+        world.install_apache(ServerId(*server));
+    }
     world
+}
+
+#[test]
+fn every_mix_of_three_servers_elects_the_one_with_the_longest_log() {
+    for apache in [&[1][..], &[2], &[3], &[1, 2], &[1, 3], &[2, 3], &[1, 2, 3]] {
+        for holder in 1..=3 {
+            let mut world = with_cuts(&stopped(mixed(3, apache), &[holder]), &[], 0);
+            assert_eq!(check_leader(&mut world), Ok(true), "{apache:?}");
+            assert_eq!(world.leader(), Some(ServerId(holder)), "{apache:?}");
+        }
+    }
 }
 
 /// Which graphs stall depends on timing too, so only the totals can be compared.
 #[test]
-fn mixed_ensembles_stall_less_often_than_the_earlier_release() {
+fn mixed_ensembles_stall_less_often_than_those_of_apache_alone() {
     let graphs: Vec<_> = two_way_graphs_of_five().into_iter().step_by(3).collect();
-    let stalls = |old: &[i64]| {
-        let all = situations(|| mixed(old), &[5], &[&[], &[1]]);
+    let stalls = |apache: &[i64]| {
+        let all = situations(|| mixed(5, apache), &[5], &[&[], &[1]]);
         let runs = all.iter().flat_map(|(_, world)| graphs.iter().map(move |cuts| with_cuts(world, cuts, 0)));
         let elects = |mut world| until(&mut world, Duration::from_secs(60), |w| w.committing_leader().is_some());
         runs.map(elects).filter(Option::is_none).count()
     };
 
-    let before = stalls(&[1, 2, 3, 4, 5]);
-    for old in [&[5][..], &[3], &[4, 5], &[2, 3, 4], &[1, 2, 3, 4]] {
-        assert!(stalls(old) <= before, "{old:?}");
+    let alone = stalls(&[1, 2, 3, 4, 5]);
+    for apache in [&[5][..], &[3], &[4, 5], &[2, 3, 4], &[1, 2, 3, 4]] {
+        assert!(stalls(apache) <= alone, "{apache:?}");
     }
 }
 

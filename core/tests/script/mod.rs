@@ -1,7 +1,8 @@
 //! Builds scenarios step by step, so that a test can vary roles and orders.
 
 use serde_json::{Value, json};
-use zebu_core::edition::Edition;
+use zebu_core::compare::AnyWorld;
+use zebu_core::id::ServerId;
 use zebu_core::scenario::{Player, Run, RunAction, RunStep, Setup, Text};
 
 /// A scenario that is being written.
@@ -20,7 +21,6 @@ impl Script {
     /// Five stopped machines, which elect like real servers. `world` has further options.
     pub fn new(mut world: Value) -> Script {
         world["start"] = json!("none");
-        world["first_vote"] = json!("present");
 
         let setup = Setup::new(serde_json::from_value(world).unwrap());
         Script { setup, steps: Vec::new(), writes: 0 }
@@ -93,22 +93,21 @@ impl Script {
 
     /// Plays the script, and returns how many events that took.
     pub fn count_events(&self) -> u64 {
-        self.play_in(Edition::CURRENT)
+        self.play_with_apache(&[])
     }
 
-    /// Also plays it with relayed votes only. Rules 9 and 10 end a stall that another rule should have prevented.
-    pub fn play_in_both_elections(&self) {
-        self.play_in(Edition::Second);
-        self.play();
-    }
-
-    /// Plays it with the rules of an edition, and returns how many events that took.
-    pub fn play_in(&self, _edition: Edition) -> u64 {
+    /// Plays it with Apache's election on these servers, and returns how many events that took.
+    pub fn play_with_apache(&self, apache: &[u8]) -> u64 {
         let run = Run::new(self.setup.clone())
             .named("test".into(), Text::default(), Text::default())
             .with_steps(self.steps.clone());
 
         let mut player = Player::of(run);
+        if let AnyWorld::ZooKeeper(world) = player.world_mut() {
+            for server in apache {
+                world.install_apache(ServerId((*server).into()));
+            }
+        }
         let result = player.run_to_end();
         assert_eq!(
             (player.world().violated(), result),

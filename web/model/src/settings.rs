@@ -2,7 +2,7 @@
 
 use zebu_core::scenario::Setup;
 use zebu_core::sim::WorldSpec;
-use zebu_core::sim::spec::{FirstVote, Protocol};
+use zebu_core::sim::spec::Protocol;
 
 pub const SERVERS: (u32, u32) = (3, 9);
 
@@ -22,11 +22,5 @@ pub fn free_setup(spec: WorldSpec) -> Setup {
 }
 
 pub fn new_world() -> WorldSpec {
-    WorldSpec {
-        seed: SEED,
-        settles_early: true,
-        first_vote: FirstVote::Present,
-        history_from_disk: true,
-        ..WorldSpec::default()
-    }
+    WorldSpec { seed: SEED, settles_early: true, history_from_disk: true, ..WorldSpec::default() }
 }

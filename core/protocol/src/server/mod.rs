@@ -38,7 +38,6 @@ mod trigger;
 
 use crate::config::{BrokenRule, Config};
 use crate::disk_integrity::DiskIntegrity;
-use crate::edition::Edition;
 use crate::effect::{Effect, Effects};
 use crate::id::{Epoch, Zxid};
 use crate::input::Input;
@@ -48,6 +47,7 @@ use crate::status::{Deadline, Status};
 use crate::time::{Instant, Now};
 use crate::tree::replay::Volume;
 use crate::tree::{Counter, Tree};
+use crate::wire::notification::Vote;
 use crate::wire::txn::Txn;
 use crate::zab::history::{Entry, History};
 use crate::zab::resume::Resumption;
@@ -132,16 +132,19 @@ impl<R: ReadStore> Server<R> {
         now: Now,
         fx: &mut Effects,
     ) -> Server<R> {
-        Server::load(config, seed, recovered, store, now, Edition::CURRENT).begin(lineage, seed, now, fx)
+        let mut server = Server::load(config, seed, recovered, store, now);
+        let Server { peer, service, store, .. } = &mut server;
+        peer.begin(lineage, seed, now, fx, &mut ServiceStateMachine { service, store, now });
+        server.finish_step(now, fx);
+        server
     }
 
-    /// The second half of a start, after [`Server::load`]: begins the election.
+    /// Leads or follows as `vote` says, whatever the other servers have voted. It is for the simulator.
     #[doc(hidden)]
-    pub fn begin(mut self, lineage: Option<Lineage>, seed: u64, now: Now, fx: &mut Effects) -> Server<R> {
-        let Server { peer, service, store, .. } = &mut self;
-        peer.begin(lineage, seed, now, fx, &mut ServiceStateMachine { service, store, now });
+    pub fn end_election(&mut self, vote: Vote, now: Now, fx: &mut Effects) {
+        let Server { peer, service, store, .. } = self;
+        peer.end_election(vote, now, fx, &mut ServiceStateMachine { service, store, now });
         self.finish_step(now, fx);
-        self
     }
 
     /// Starts in the middle of the current epoch, without an election. This is only safe in a simulation.
@@ -155,7 +158,7 @@ impl<R: ReadStore> Server<R> {
         now: Now,
         fx: &mut Effects,
     ) -> Server<R> {
-        let mut server = Server::load(config, seed, recovered, store, now, Edition::CURRENT);
+        let mut server = Server::load(config, seed, recovered, store, now);
         let Server { peer, service, store, .. } = &mut server;
         peer.resume(from, now, fx, &mut ServiceStateMachine { service, store, now });
         server.finish_step(now, fx);
@@ -171,24 +174,15 @@ impl<R: ReadStore> Server<R> {
         server
     }
 
-    /// The first half of a start: builds the server from the recovered data, without any effects. The simulator calls
-    /// it directly to choose an earlier edition.
-    #[doc(hidden)]
-    pub fn load(
-        config: Config,
-        seed: u64,
-        recovered: Recovered,
-        mut store: R,
-        now: Now,
-        edition: Edition,
-    ) -> Server<R> {
+    /// The first half of a start: builds the server from the recovered data, without any effects.
+    fn load(config: Config, seed: u64, recovered: Recovered, mut store: R, now: Now) -> Server<R> {
         let Recovered { accepted, current, tree, snapshot, replayed, entries, integrity } = recovered;
         let mut service = Service::new(&config, seed, now);
         service.local.is_state_unconfirmed = integrity != DiskIntegrity::Intact;
         service.count_replayed(replayed);
         let history = History::new(snapshot, entries);
         ServiceStateMachine { service: &mut service, store: &mut store, now }.replace(tree);
-        let peer = Peer::new(config, (accepted, current), history, integrity, edition);
+        let peer = Peer::new(config, (accepted, current), history, integrity);
         Server { peer, service, store, last_step: now.mono, halted: false }
     }
 

@@ -184,8 +184,8 @@ impl Service {
             return;
         }
 
-        // A driver that streams snapshots uses the higher thresholds of `is_late`. Other drivers keep those of
-        // `is_due`, so that their recordings and saved runs repeat exactly.
+        // A driver that streams snapshots uses the higher thresholds of `is_late`. Other drivers have those of
+        // `is_due`, as Apache's server does.
         let is_due =
             if peer.state().history.streams_snapshots { self.trigger.is_late() } else { self.trigger.is_due() };
         let wanted = peer.wanted_snapshot();

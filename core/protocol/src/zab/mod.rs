@@ -28,8 +28,6 @@
 //!
 //! * `extras/`: broken links, lost or foreign data, changes of the members, and full disks. The phases call them as
 //!   methods of `Peer` and `PeerState`. `extras/mod.rs` lists what those calls return while nothing is wrong.
-//! * Each `earlier.rs`, and each condition on an [`Edition`]. They let old recordings replay. On a real server, the
-//!   methods of `edition` and `edition_records_peers()` are true, and those named `…_as_earlier` are false or do nothing.
 //! * Each `breaks(BrokenRule::…)`. It is false, unless the simulator switches a rule off to show the harm.
 //! * Each `fx.report(…)`. It only tells the log and the lab what has happened.
 //!
@@ -57,7 +55,6 @@ mod tests;
 use crate::collections::BTreeMap;
 use crate::config::Config;
 pub use crate::disk_integrity;
-use crate::edition::Edition;
 use crate::effect::{DropReason, Effects, HaltReason};
 use crate::error::Violation;
 use crate::id::{ConnId, Epoch, Lsn, ServerId};
@@ -120,8 +117,6 @@ pub struct Peer {
     /// Set from the end of an election until the role is established.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     patience: Option<Patience>,
-    /// How often in a row this server led or followed without a quorum in time. Only earlier editions use it.
-    failed_elections: u32,
     /// The vote that this server shows while it is not looking.
     final_vote: Vote,
     /// Connections to the quorum port that came before this server led, each with its first packet if that has come.
@@ -148,19 +143,13 @@ impl Peer {
         fx: &mut Effects,
         state_machine: &mut dyn StateMachine,
     ) -> Peer {
-        let mut peer = Peer::new(config, epochs, history, integrity, Edition::CURRENT);
+        let mut peer = Peer::new(config, epochs, history, integrity);
         peer.begin(None, 0, now, fx, state_machine);
         peer
     }
 
-    pub(crate) fn new(
-        config: Config,
-        epochs: (Epoch, Epoch),
-        history: History,
-        integrity: DiskIntegrity,
-        edition: Edition,
-    ) -> Peer {
-        let state = PeerState::new(config, epochs, history, integrity, edition);
+    pub(crate) fn new(config: Config, epochs: (Epoch, Epoch), history: History, integrity: DiskIntegrity) -> Peer {
+        let state = PeerState::new(config, epochs, history, integrity);
         let final_vote = state.own_vote();
         Peer {
             role: Role::Looking(Election::waiting(None)),
@@ -170,7 +159,6 @@ impl Peer {
             unreachable: Unreachable::default(),
             doubts: Doubts::default(),
             patience: None,
-            failed_elections: 0,
             final_vote,
             waiting: BTreeMap::new(),
             shortages: Shortages::default(),
@@ -190,9 +178,9 @@ impl Peer {
         state_machine: &mut dyn StateMachine,
     ) {
         // A driver that stores no lineage may not store the members either.
-        let has_member_files = lineage.is_some() && self.state.edition.records_identity();
+        let has_member_files = lineage.is_some();
         // A driver may pass the same seed at every start.
-        self.state.recover_lineage(lineage, seed ^ now.wall_ms.cast_unsigned(), state_machine);
+        self.state.recover_lineage(lineage.unwrap_or_default(), seed ^ now.wall_ms.cast_unsigned(), state_machine);
 
         let PeerState { accepted, current, integrity, .. } = self.state;
         fx.report(|| ProtocolEvent::Recovered {
@@ -443,7 +431,6 @@ impl Peer {
     }
 
     fn on_tick(&mut self, cx: &mut StepContext<'_>) {
-        self.ask_supporters_as_earlier(cx);
         self.check_patience(cx);
 
         let outcome = match &mut self.role {

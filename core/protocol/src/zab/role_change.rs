@@ -29,7 +29,7 @@ impl Peer {
             return;
         }
 
-        self.patience = Patience::start(&self.state, cx.now.mono);
+        self.patience = Some(Patience::start(&self.state, cx.now.mono));
         self.note_room_at_start();
         if is_elected {
             self.start_leading(cx);
@@ -136,7 +136,7 @@ impl Peer {
     /// Notes what the next election should know about the role that ends. Apache's rules use none of it.
     fn remember_failure(&mut self, why: StandDown, now: Instant) {
         self.patience = None;
-        self.doubts.stood_down_at = self.state.edition.has_contacts().then_some(now);
+        self.doubts.stood_down_at = Some(now);
 
         // Suppose that this leader can send, but receives nothing. It has the best vote, and would be elected again and
         // again. So a leader that has found no quorum stands again only when it hears one.
@@ -154,9 +154,7 @@ impl Peer {
             }
             // The next leader must have what was committed until now, also if this server is killed. So ask the driver
             // to store the lineage, which says how far that is.
-            if self.state.edition_records_peers() {
-                self.state.lineage_version += 1;
-            }
+            self.state.lineage_version += 1;
         }
 
         if why == StandDown::LeaderUnreachable
@@ -164,7 +162,6 @@ impl Peer {
         {
             self.unreachable.add(learner.leader(), now, self.state.config.sync_time());
         }
-        self.count_failed_elections_as_earlier(why);
     }
 
     /// Closes the quorum connections of the role, and tells the service to close those of its clients.
@@ -211,19 +208,14 @@ impl Peer {
             return Some(until);
         }
 
-        let longest = match self.state.joins_as() {
-            // Observers wait for different times, so that not all of them connect at once.
-            MemberKind::Observer => config.observer_wait,
-            MemberKind::Participant => self.longest_pause_as_earlier(),
-        };
-        // That is so for every voter, except in old recordings. No number can be drawn below 0.
-        if longest.is_zero() {
+        // Observers wait for different times, so that not all of them connect at once. No number can be drawn below 0.
+        if self.state.joins_as() == MemberKind::Participant || config.observer_wait.is_zero() {
             return None;
         }
 
         // The core has no source of randomness. Server id and round are a sufficient seed.
         let mut rng = Rng::new(config.id.0.unsigned_abs()).fork(self.round.unsigned_abs());
-        let longest_ms = u64::try_from(longest.as_millis()).unwrap_or(u64::MAX);
+        let longest_ms = u64::try_from(config.observer_wait.as_millis()).unwrap_or(u64::MAX);
         Some(now + Duration::from_millis(rng.below(longest_ms)))
     }
 

@@ -126,7 +126,7 @@ impl Machine {
     fn store_lineage(&mut self) {
         let peer = self.server.peer();
         if core::mem::replace(&mut self.stored_lineage, peer.lineage_version()) != peer.lineage_version() {
-            self.media.lineage = peer.lineage().unwrap_or_default();
+            self.media.lineage = peer.lineage();
         }
     }
 

@@ -9,7 +9,6 @@ use crate::sim::{World, WorldSpec};
 use alloc::vec::Vec;
 use core::fmt;
 use serde::{Deserialize, Serialize};
-use zebu_protocol::edition::Edition;
 use zebu_protocol::time::Instant;
 
 /// Everything that determines a run of a deployment.
@@ -59,7 +58,7 @@ impl ExperimentSpec {
     /// The deployment or a fault is invalid.
     pub fn world(&self) -> Result<World, ExperimentError> {
         let spec = WorldSpec { trace: false, ..self.deployment.world_spec(self.seed) };
-        let mut world = World::deployed_in(&self.deployment, spec, Edition::CURRENT, self.has_curator_clients)
+        let mut world = World::deployed_with(&self.deployment, spec, self.has_curator_clients)
             .map_err(ExperimentError::Deployment)?;
         for fault in &self.faults {
             world.add_fault(fault).map_err(ExperimentError::Fault)?;

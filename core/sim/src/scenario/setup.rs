@@ -146,8 +146,7 @@ impl Setup {
         let spec = self.spec.clone();
         let mut world = match self.deployment() {
             Some(deployment) => {
-                World::deployed_in(deployment, spec, zebu_protocol::edition::Edition::CURRENT, self.has_curator_clients)
-                    .expect("the deployment was validated")
+                World::deployed_with(deployment, spec, self.has_curator_clients).expect("the deployment was validated")
             }
             None if spec.protocol.is_zookeeper() => World::new(spec),
             None => return AnyWorld::new(spec),

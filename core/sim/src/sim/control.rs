@@ -18,7 +18,6 @@ use alloc::vec::Vec;
 use zebu_client::client::Credential;
 use zebu_protocol::collections::BTreeSet;
 use zebu_protocol::config::Ensemble;
-use zebu_protocol::edition::Edition;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::rng::Rng;
 use zebu_protocol::wire::client::Request;
@@ -113,11 +112,11 @@ impl World {
         self.cluster.cx.take_trace()
     }
 
-    /// From its next start on, this server follows the rules of `edition`, like a server of another release. For tests
-    /// of mixed ensembles.
-    #[doc(hidden)]
-    pub fn install_edition(&mut self, server: ServerId, edition: Edition) {
-        self.cluster.servers.install_edition(server, edition);
+    /// From its next start on, this server elects by a model of Apache's election. For tests of mixed ensembles.
+    pub fn install_apache(&mut self, server: ServerId) {
+        if let Some(process) = self.cluster.servers.processes.of_mut(server) {
+            process.runs_apache = true;
+        }
     }
 
     /// The operator asks for these members, through a running server. Unlike a command, this can give them weights.

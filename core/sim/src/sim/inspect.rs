@@ -19,7 +19,6 @@ use alloc::vec::Vec;
 use core::time::Duration;
 use zebu_protocol::collections::BTreeSet;
 use zebu_protocol::config::Membership;
-use zebu_protocol::edition::Edition;
 use zebu_protocol::id::{ServerId, SessionId};
 use zebu_protocol::time::Instant;
 use zebu_protocol::zab::NoLeader;
@@ -37,11 +36,6 @@ impl World {
     /// The options of this world.
     pub fn spec(&self) -> &WorldSpec {
         &self.cluster.cx.options.spec
-    }
-
-    /// The rules of this world.
-    pub fn edition(&self) -> Edition {
-        self.cluster.cx.options.edition
     }
 
     /// The published bug of Apache ZooKeeper that the servers of this world have, if any.

@@ -83,7 +83,6 @@ use crate::sim::timed_fault::Schedule;
 use crate::sim::view::Place;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
-use zebu_protocol::edition::Edition;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::state_hash::StateHash;
 use zebu_protocol::time::Instant;
@@ -136,18 +135,12 @@ impl Next {
 impl World {
     /// A world at time 0, before its first event.
     pub fn new(spec: WorldSpec) -> World {
-        let is_bare = spec.sweep.as_ref().is_some_and(|sweep| sweep.bare);
-        World::in_edition(spec, if is_bare { Edition::First } else { Edition::CURRENT })
-    }
-
-    /// Like [`World::new`], to repeat a run that was made with these rules.
-    pub fn in_edition(spec: WorldSpec, edition: Edition) -> World {
         let count = i64::from(spec.servers) + i64::from(spec.observers);
-        World::with_servers(spec, edition, &(1..=count).map(ServerId).collect::<Vec<_>>())
+        World::with_servers(spec, &(1..=count).map(ServerId).collect::<Vec<_>>())
     }
 
-    fn with_servers(spec: WorldSpec, edition: Edition, ids: &[ServerId]) -> World {
-        let cluster = Cluster::new(spec, edition, ids);
+    fn with_servers(spec: WorldSpec, ids: &[ServerId]) -> World {
+        let cluster = Cluster::new(spec, ids);
         let mut world = World { cluster, schedule: Schedule::default(), random_faults: None, sweep: None };
         world.begin_sweep();
         world

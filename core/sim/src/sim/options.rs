@@ -1,19 +1,14 @@
-//! The options of a world, and the behaviour that follows from them and from its [`Edition`]. All parts read them as
-//! `cx.options`.
-//!
-//! In the current edition, every world has a real server's rules and connections. The switches for earlier editions let
-//! saved runs repeat exactly.
+//! The options of a world, and the behaviour that follows from them. All parts read them as `cx.options`.
 
 use crate::sim::PublishedBug;
 use crate::sim::deployment::{Deployed, Deployment};
 use crate::sim::disk::Media;
-use crate::sim::spec::{FirstVote, SweepSpec, WorldSpec};
+use crate::sim::spec::{SweepSpec, WorldSpec};
 use crate::sim::view::Place;
 use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use bytes::Bytes;
 use zebu_protocol::config::Ensemble;
-use zebu_protocol::edition::Edition;
 use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::tree::{SnapshotError, Tree};
 
@@ -38,7 +33,6 @@ pub(crate) enum ClientReach {
 #[derive(Clone)]
 pub(crate) struct Options {
     pub spec: WorldSpec,
-    pub edition: Edition,
     pub bug: Option<PublishedBug>,
     /// The snapshot of the real ensemble that the world started from, and its tree.
     pub origin: Option<Arc<(Bytes, Tree)>>,
@@ -49,57 +43,29 @@ pub(crate) struct Options {
 }
 
 impl Options {
-    pub fn new(spec: WorldSpec, edition: Edition) -> Options {
-        Options {
-            spec,
-            edition,
-            bug: None,
-            origin: None,
-            client_reach: ClientReach::All,
-            has_operator: false,
-            deployed: None,
-        }
+    pub fn new(spec: WorldSpec) -> Options {
+        Options { spec, bug: None, origin: None, client_reach: ClientReach::All, has_operator: false, deployed: None }
     }
 
-    /// Whether `settles_early` and `first_vote` of the spec apply. They do in earlier editions, and in sweeps, which
-    /// also test the values that other drivers may choose. All other worlds behave like a real server.
-    fn has_own_options(&self) -> bool {
-        !self.edition.has_one_set_of_rules() || self.spec.sweep.is_some()
+    /// The options of the world's sweep, if it has one.
+    fn sweep(&self) -> Option<&SweepSpec> {
+        self.spec.sweep.as_deref()
     }
 
-    /// Whether a server ends its wait for a better vote as soon as none can come (`Config::skip_finalize_wait`).
+    /// Whether a server ends its wait for a better vote as soon as none can come (`Config::skip_finalize_wait`). A real
+    /// server does. Sweeps also test the value that other drivers may choose.
     pub fn settles_early(&self) -> bool {
-        self.spec.settles_early || !self.has_own_options()
-    }
-
-    pub fn first_vote(&self) -> FirstVote {
-        match self.spec.first_vote {
-            FirstVote::Old if !self.has_own_options() => FirstVote::Present,
-            chosen => chosen,
-        }
-    }
-
-    /// The options of the world's sweep. `None` without a sweep, and for a bare one, which has the first edition's
-    /// rules.
-    fn full_sweep(&self) -> Option<&SweepSpec> {
-        self.spec.sweep.as_deref().filter(|sweep| !sweep.bare)
-    }
-
-    pub fn has_lineages(&self) -> bool {
-        self.edition.has_one_set_of_rules()
-            || self.full_sweep().is_some()
-            || self.has_operator
-            || self.deployed.is_some()
+        self.spec.settles_early || self.sweep().is_none()
     }
 
     /// Whether all servers keep a manifest and report their positions. That would change the events of saved runs.
     pub fn has_manifests(&self) -> bool {
-        self.full_sweep().is_some_and(|sweep| sweep.manifests)
+        self.sweep().is_some_and(|sweep| sweep.manifests)
     }
 
     /// Whether servers store their lineage every few seconds while there are new commits, as a real server does.
     pub fn stores_lineage_by_time(&self) -> bool {
-        !self.has_own_options()
+        self.sweep().is_none()
     }
 
     /// The deployment that this world simulates.
@@ -128,7 +94,7 @@ impl Options {
     }
 
     /// Notes that an operator acts in this run. A gap in a log is then no violation, since the operator may have
-    /// deleted a file. In an earlier edition, this also gives lineages to the servers that start from now on.
+    /// deleted a file.
     pub fn expect_operator(&mut self) {
         self.has_operator = true;
     }
@@ -136,14 +102,14 @@ impl Options {
     /// Whether client connections lag behind their server (see `servers/client_port/lag.rs`). They do in sweeps that
     /// have the reference model or busy servers.
     pub fn client_conns_lag(&self) -> bool {
-        self.full_sweep().is_some_and(|sweep| sweep.model || self.spec.hazards.work.max_us > 0)
+        self.sweep().is_some_and(|sweep| sweep.model || self.spec.hazards.work.max_us > 0)
     }
 
     /// Whether a server writes its snapshots from the tree in its memory. Otherwise a new snapshot is computed from the
     /// last snapshot and the log on its disk. Saved runs without these options have the second kind, and must repeat
     /// exactly.
     pub fn snapshots_from_memory(&self) -> bool {
-        self.spec.history_from_disk || self.full_sweep().is_some()
+        self.spec.history_from_disk || self.sweep().is_some()
     }
 
     /// The bytes that a snapshot has besides the simulated znodes.

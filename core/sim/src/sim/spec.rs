@@ -194,21 +194,19 @@ impl Protocol {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, Default)]
 #[serde(rename_all = "kebab-case")]
 pub enum FirstVote {
-    /// The notification that waited for a connection, or else the last one sent, however old. Needed to repeat runs
-    /// that were saved before the other options existed.
-    #[default]
-    Old,
     /// The current vote, like native servers.
+    #[default]
+    #[serde(alias = "old")]
     Present,
-    /// The notification that `Old` sends, and then the current vote. Apache's servers send outdated notifications too,
-    /// so a server must recognise them.
+    /// The notification that waited for a connection, or else the last one sent, however old. Then the current vote.
+    /// Apache's servers send outdated notifications too, so a server must recognise them.
     Both,
 }
 
 impl FirstVote {
     /// Whether it is the default.
-    pub fn is_old(&self) -> bool {
-        *self == FirstVote::Old
+    fn is_present(&self) -> bool {
+        *self == FirstVote::Present
     }
 }
 
@@ -245,7 +243,6 @@ pub struct SweepSpec {
     pub(crate) fixed_size: bool,
     pub(crate) model: bool,
     pub(crate) local_sessions: bool,
-    pub(crate) bare: bool,
     /// The seed may also draw weights, groups, the default tick and a slow quorum. Links to the lab from version 0.2.0
     /// lack this field.
     #[serde(skip_serializing_if = "core::ops::Not::not")]
@@ -323,7 +320,7 @@ pub struct WorldSpec {
     #[serde(skip_serializing_if = "core::ops::Not::not")]
     pub settles_early: bool,
     /// The first notification on a new election connection.
-    #[serde(skip_serializing_if = "FirstVote::is_old")]
+    #[serde(skip_serializing_if = "FirstVote::is_present")]
     pub first_vote: FirstVote,
     /// Failures of machines and network.
     #[serde(skip_serializing_if = "Hazards::are_none")]
@@ -374,7 +371,7 @@ impl Default for WorldSpec {
             protocol: Protocol::ZooKeeper,
             reconfig: false,
             settles_early: false,
-            first_vote: FirstVote::Old,
+            first_vote: FirstVote::Present,
             hazards: Hazards::default(),
             history_from_disk: false,
             submitted_reads: 0,

@@ -201,7 +201,6 @@ pub fn run(args: Args) -> ExitCode {
         model: args.model,
         local_sessions: args.local_sessions,
         reconfig: args.reconfig,
-        bare: false,
     };
     // The seeds that are known to detect a broken rule do so without further failure modes.
     let usual = if args.broken.is_some() { FailureModes::NONE } else { FailureModes::default() };

@@ -114,7 +114,7 @@ impl Maintenance<'_> {
     fn restart_core(&mut self, recovered: Recovered) {
         let ensemble = self.server.peer().members().committed.clone();
         let config = Config { ensemble, proposed: None, ..self.context.cfg.core() };
-        let lineage = self.server.peer().lineage();
+        let lineage = Some(self.server.peer().lineage());
         let snapshot = recovered.snapshot;
         let tree = self.context.tree.clone();
         let now = self.context.clock.now();

@@ -295,7 +295,7 @@ impl OwnerStart {
 /// was stored. It would choose another id, and the servers that have heard the first one would think that the disk was
 /// wiped.
 fn store_disk_id(peer: &Peer, stored: &Lineage, manifest: &ManifestKeeper) {
-    let Some(present) = peer.lineage() else { return };
+    let present = peer.lineage();
     if present.is_of_same_disk(stored) {
         return;
     }

@@ -53,7 +53,7 @@ impl Peer {
         }
 
         // An old configuration may list only servers that are gone, so that there is nobody left to ask.
-        let may_set_members = self.state.edition_records_peers() && self.state.config.reconfig.is_enabled();
+        let may_set_members = self.state.config.reconfig.is_enabled();
         if may_set_members && !received.notification.is_inquiry() {
             return Break(());
         }
@@ -106,12 +106,10 @@ impl Peer {
 
         // It gets each announcement once. It may reply to every answer: because it has a leader, or because the answer
         // has changed its vote. The two would then never stop.
-        if self.state.edition.has_contacts() {
-            let Some(voting) = self.role.voting() else { return Break(()) };
-            let is_first_answer = voting.answered.insert(from);
-            if !is_first_answer {
-                return Break(());
-            }
+        let Some(voting) = self.role.voting() else { return Break(()) };
+        let is_first_answer = voting.answered.insert(from);
+        if !is_first_answer {
+            return Break(());
         }
         self.answer_as_voter(from, cx);
         Break(())

@@ -20,23 +20,13 @@ impl Peer {
         }
         voting.established_votes.insert(from, ballot);
 
-        if !self.state.edition.has_contacts() {
-            self.join_as_earlier(ballot, cx);
-            return;
-        }
-
-        let is_quorum = |supporters: &BTreeSet<ServerId>| self.state.may_join(ballot.vote.leader, supporters);
-        if let Some(supporters) = self.followers_to_join(&ballot, &is_quorum) {
+        if let Some(supporters) = self.followers_to_join(&ballot) {
             self.join(ballot, supporters, cx);
         }
     }
 
     /// The servers that agree with `ballot`, if they are enough and their leader confirms it.
-    pub(super) fn followers_to_join(
-        &self,
-        ballot: &Ballot,
-        are_enough: &dyn Fn(&BTreeSet<ServerId>) -> bool,
-    ) -> Option<BTreeSet<ServerId>> {
+    fn followers_to_join(&self, ballot: &Ballot) -> Option<BTreeSet<ServerId>> {
         let Role::Looking(Election::Voting(voting)) = &self.role else { return None };
 
         // The others may have ended this very round a moment ago. Then the votes of those that still look count too.
@@ -44,14 +34,16 @@ impl Peer {
             let supporters = Voting::supporters(&voting.ballots, ballot);
             // An older version of Zebu doesn't know that it was rolled back, and may have counted its own vote.
             let counted = self.state.without_rolled_back(&supporters);
-            if self.is_leader_confirmed(&voting.ballots, ballot) && are_enough(&counted) {
+            if self.is_leader_confirmed(&voting.ballots, ballot) && self.state.may_join(ballot.vote.leader, &counted) {
                 return Some(supporters);
             }
         }
 
         // Or they have had their leader for long, and this server comes late.
         let supporters = Voting::supporters(&voting.established_votes, ballot);
-        if self.is_leader_confirmed(&voting.established_votes, ballot) && are_enough(&supporters) {
+        if self.is_leader_confirmed(&voting.established_votes, ballot)
+            && self.state.may_join(ballot.vote.leader, &supporters)
+        {
             return Some(supporters);
         }
         None
@@ -103,7 +95,7 @@ impl Peer {
 
 impl PeerState {
     /// Whether `supporters` are a quorum for this leader by themselves.
-    pub(super) fn may_join(&self, leader: ServerId, supporters: &BTreeSet<ServerId>) -> bool {
+    fn may_join(&self, leader: ServerId, supporters: &BTreeSet<ServerId>) -> bool {
         // A server without its promises has to know that this leader is established now. `extras/lost_data/mod.rs` has the
         // proof, which needs the leader in this quorum.
         if self.integrity.is_lost() && !supporters.contains(&leader) {

@@ -33,7 +33,6 @@
 //! disk, and it compares their histories with its own again. So a wrong outcome costs time, but no data.
 
 mod admission;
-mod earlier;
 mod joining;
 mod notifications;
 mod retry;
@@ -204,7 +203,7 @@ impl Voting {
             resend_interval,
             resend_at: now + resend_interval,
             finalize_at: None,
-            stalls_at: state.edition.has_contacts().then_some(now + resend_interval),
+            stalls_at: Some(now + resend_interval),
             runner_up: None,
             without_history: BTreeSet::new(),
             unreachable_voters: BTreeSet::new(),
@@ -338,7 +337,7 @@ impl Peer {
                 return true;
             }
         }
-        self.state.edition_records_peers() && self.has_outdated_vote(voting, now)
+        self.has_outdated_vote(voting, now)
     }
 
     /// The others may have adopted the old vote. Only a new round makes them forget it.
@@ -362,9 +361,6 @@ impl Peer {
         self.state.forget_silent_voters(now);
         self.restart_outdated_election(cx);
         self.review_election(cx);
-        if self.cancel_final_wait_as_earlier(now) {
-            return;
-        }
 
         let Role::Looking(Election::Voting(voting)) = &mut self.role else { return };
         let is_time_to_repeat = voting.resend_at <= now;

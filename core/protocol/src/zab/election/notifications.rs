@@ -109,13 +109,10 @@ impl Peer {
         if let Some(line) = self.open_change_line(to, now) {
             config.insert_str(0, &line);
         }
-        if self.state.edition.has_contacts() {
-            config = contact.attach(&config);
-        }
-        if let Some(mut lineage) = self.lineage() {
-            lineage.position = self.reports.as_ref().map(|reports| reports.told);
-            config = lineage.attach(&config);
-        }
+        config = contact.attach(&config);
+        let mut lineage = self.lineage();
+        lineage.position = self.reports.as_ref().map(|reports| reports.told);
+        config = lineage.attach(&config);
 
         Notification {
             state: self.server_state(),

@@ -67,8 +67,7 @@ impl Peer {
         let previous = voting.ballots.insert(from, ballot);
 
         // Suppose that a server hears nobody, and repeats its vote every tick. The final wait would never end.
-        // (Old recordings lack this rule.)
-        if previous == Some(ballot) && voting.finalize_at.is_some() && self.state.edition_records_peers() {
+        if previous == Some(ballot) && voting.finalize_at.is_some() {
             return;
         }
         // Its own ballot follows its proposal. A voter that has lost its vote never gets here: rule 2 has stopped it.
@@ -176,10 +175,7 @@ impl Peer {
     /// Safety doesn't depend on the wait: the leader compares the histories again ([`crate::zab::leader`]). The wait only
     /// makes it likely that one round is enough.
     fn end_wait_early(&mut self, cx: &StepContext<'_>) {
-        if !self.state.config.skip_finalize_wait {
-            return;
-        }
-        if self.needs_final_wait(cx.now.mono) && !self.state.skips_wait_as_earlier() {
+        if !self.state.config.skip_finalize_wait || self.needs_final_wait(cx.now.mono) {
             return;
         }
         let Role::Looking(Election::Voting(voting)) = &mut self.role else { return };

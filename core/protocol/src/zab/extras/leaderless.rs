@@ -113,7 +113,7 @@ impl Peer {
 
     /// Whether the voters have different histories, and none of these has a quorum.
     fn different_histories(&self, now: Instant) -> Option<NoLeader> {
-        let histories = Histories { state: &self.state, own: self.state.present_lineage()?, now };
+        let histories = Histories { state: &self.state, own: self.state.present_lineage(), now };
         let (heard, silent): (Vec<_>, Vec<_>) =
             self.state.members.voters().into_iter().partition(|voter| histories.of(*voter).is_some());
         let (without_data, usable): (Vec<_>, Vec<_>) =
@@ -204,16 +204,13 @@ impl Peer {
         if let Some(info) = self.reached(voter, now) {
             return info.lineage.last;
         }
-        match self.state.present_lineage() {
-            Some(own) => own.last,
-            None => self.state.history.last(),
-        }
+        self.state.present_lineage().last
     }
 
     /// An observer may have more than all voters.
     fn longest_observer_log(&self, now: Instant) -> Option<(Zxid, ServerId)> {
         let state = &self.state;
-        let own = state.present_lineage()?;
+        let own = state.present_lineage();
         let heard = state.all_heard(now).map(|(id, info)| (id, &info.lineage));
 
         heard

@@ -15,12 +15,6 @@ use crate::zab::{Peer, PeerState, StepContext};
 use alloc::boxed::Box;
 
 impl PeerState {
-    /// Whether this server records what its peers say. That is always so, except in an earlier
-    /// [edition](crate::edition::Edition::has_one_set_of_rules).
-    pub(in crate::zab) fn edition_records_peers(&self) -> bool {
-        self.lineage.is_some()
-    }
-
     /// The other voters that have sent a notification.
     pub(in crate::zab) fn known_voters(&self) -> impl Iterator<Item = (ServerId, &PeerInfo)> {
         self.peers.iter().map(|(id, info)| (*id, info)).filter(|(id, _)| self.members.is_voter(*id))
@@ -28,7 +22,7 @@ impl PeerState {
 
     /// Whether a voter can't read contacts, like Apache's server.
     pub(in crate::zab) fn is_mixed(&self) -> bool {
-        self.edition.has_contacts() && self.known_voters().any(|(_, info)| info.contact.is_none())
+        self.known_voters().any(|(_, info)| info.contact.is_none())
     }
 
     /// What is known about the sender after this notification.
@@ -49,7 +43,7 @@ impl PeerState {
             looking_until: self.looking_until(notification, contact, before, now),
             disproved_by: None,
             lineage,
-            heard_at: self.edition.has_contacts().then_some(now),
+            heard_at: Some(now),
             excused_at: before.and_then(|before| before.excused_at),
             contact,
             apache_round: None,
@@ -72,7 +66,7 @@ impl PeerState {
             info.excused_at = info.heard_at;
         }
 
-        let is_apache = self.edition.has_contacts() && contact.is_none() && !info.lineage.has_disk_id();
+        let is_apache = contact.is_none() && !info.lineage.has_disk_id();
         if is_apache && is_voting(notification) {
             info.apache_round = match before.and_then(|before| before.apache_round) {
                 Some(seen) if seen.number == notification.round => Some(seen),
@@ -91,7 +85,7 @@ impl PeerState {
         now: Instant,
     ) -> Option<Instant> {
         // A server with contacts repeats its vote often, so its silence means something sooner.
-        let sends_contacts = contact.is_some() && self.edition.has_contacts();
+        let sends_contacts = contact.is_some();
         if is_voting(notification) {
             let limit = if sends_contacts { self.config.silence_limit() } else { self.config.init_time() };
             return Some(now + limit);
@@ -134,7 +128,7 @@ impl Peer {
     /// Records what a notification says about its sender, and acts on it. This comes before its vote is counted.
     pub(in crate::zab) fn learn_about_peer(&mut self, received: &ReceivedNotification, cx: &mut StepContext<'_>) {
         let from = received.from;
-        if !self.state.edition_records_peers() || from == self.state.config.id {
+        if from == self.state.config.id {
             return;
         }
 

@@ -1,9 +1,11 @@
-//! Starts a server in the middle of an epoch, so that a simulation can continue a moment of a real ensemble.
+//! Gives a server a role without its own election. Only the simulator does that.
 //!
-//! A real server must never do this: after a crash it can't know which zxids it has used.
+//! It starts a server in the middle of an epoch, to continue a moment of a real ensemble. A real server must never do
+//! this: after a crash it can't know which zxids it has used. It also ends elections by its model of Apache's.
 
 use crate::effect::Effects;
 use crate::id::{ConnId, ServerId, Zxid};
+use crate::lineage::Lineage;
 use crate::time::{Instant, Now};
 use crate::wire::notification::Vote;
 use crate::zab::leader::Leader;
@@ -34,9 +36,20 @@ impl Resumption {
 pub type OpenConnection = (ConnId, ServerId, Instant);
 
 impl Peer {
+    /// Leads or follows as `vote` says, if this server is in an election.
+    pub(crate) fn end_election(&mut self, vote: Vote, now: Now, fx: &mut Effects, machine: &mut dyn StateMachine) {
+        if !matches!(self.role, Role::Looking(_)) {
+            return;
+        }
+        self.final_vote = vote;
+        self.with_context(now, fx, machine, |peer, cx| peer.start_role(vote.leader, cx));
+        // It will hear no notification, so it would take all other servers for gone.
+        self.patience = None;
+    }
+
     /// Takes the place of [`Peer::begin`].
     pub(crate) fn resume(&mut self, from: &Resumption, now: Now, fx: &mut Effects, machine: &mut dyn StateMachine) {
-        self.state.recover_lineage(None, now.wall_ms.cast_unsigned(), machine);
+        self.state.recover_lineage(Lineage::default(), now.wall_ms.cast_unsigned(), machine);
 
         // These commits are in the past, so they aren't reported.
         self.with_context(now, &mut Effects::quiet(), machine, |peer, cx| peer.state.commit_upto(from.committed, cx));

@@ -32,10 +32,9 @@ impl Leader {
         cx.fx.report(|| ProtocolEvent::Proposed { zxid });
 
         // A reconfiguration waits for this disk, as in Apache's server. Once the followers have it, they may need this
-        // server for every quorum, so its disk must work. (The leader has written the text, so that is valid.
-        // Old recordings don't wait.)
+        // server for every quorum, so its disk must work. (The leader has written the text, so that is valid.)
         let change = state.change_in(zxid, &txn, cx.state_machine).unwrap_or(None);
-        if change.is_some() && state.edition.has_contacts() {
+        if change.is_some() {
             self.first_unsent.get_or_insert(zxid);
         }
 

@@ -25,7 +25,6 @@
 
 mod broadcast;
 mod discovery;
-mod earlier;
 mod from_disk;
 mod learners;
 mod pings;
@@ -40,7 +39,6 @@ use crate::time::Instant;
 use crate::wire::peer::PeerMsg;
 use crate::zab::state::{PeerEvent, PeerState, RoleOutcome, StepContext};
 use discovery::Greeting;
-use earlier::Supporters;
 pub(super) use learners::Presence;
 use learners::{LearnerConn, LearnerProgress};
 use pings::Pings;
@@ -55,8 +53,6 @@ pub struct Leader {
     learners: BTreeMap<ConnId, LearnerConn>,
     /// When the current step times out (before broadcast).
     deadline: Instant,
-    /// The voters that elected this leader (in discovery), in an earlier edition.
-    supporters: Option<Supporters>,
     /// When the learners are pinged next (in broadcast).
     ping_at: Instant,
     /// Learners are pinged every half tick. The quorum is checked every full tick.
@@ -100,7 +96,6 @@ impl Leader {
             step: LeaderStep::Discovery { heard: BTreeMap::from([(state.config.id, state.accepted)]) },
             learners: BTreeMap::new(),
             deadline: now + state.discovery_time(),
-            supporters: Supporters::as_earlier(state, now),
             ping_at: now,
             half_tick: false,
             pings: Pings::new(now),
@@ -266,7 +261,7 @@ impl Leader {
         // requests, but acknowledges nothing. So those packets don't show that it can help with a commit.
         let is_forwarded = matches!(msg, PeerMsg::Request(_) | PeerMsg::Revalidate { .. });
         let is_sign_of_life = !is_forwarded || !learner.is_follower;
-        if is_sign_of_life || state.trusts_connections_as_earlier() {
+        if is_sign_of_life {
             learner.heard = cx.now.mono;
         }
 

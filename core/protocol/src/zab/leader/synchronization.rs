@@ -162,7 +162,7 @@ impl Leader {
         // then log transactions twice. So it gets the open proposals afterwards.
         let is_known_as_zebu = state.peers.get(&learner.server).is_some_and(|info| info.contact.is_some());
         let open_after = from.max(committed);
-        if is_known_as_zebu || !state.edition.has_contacts() {
+        if is_known_as_zebu {
             sent += self.send_open_proposals(state, conn, open_after, cx);
             self.send_new_leader(state, conn, epoch, cx);
         } else {

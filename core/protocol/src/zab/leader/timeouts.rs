@@ -83,11 +83,6 @@ impl Leader {
         if self.established().is_some() {
             return (self.ping_at, Deadline::Tick);
         }
-        if let Some(at) = self.next_question_as_earlier()
-            && at < self.deadline
-        {
-            return (at, Deadline::Notifications);
-        }
         (self.deadline, Deadline::Join)
     }
 
@@ -149,13 +144,13 @@ impl LearnerConn {
             return false;
         }
         // A new voter that has joined as an observer acknowledges nothing.
-        if !self.is_follower && state.edition_records_peers() {
+        if !self.is_follower {
             return false;
         }
 
         // One that joins may keep its connection for `initLimit`, but only data explains so long a silence.
         let is_silent = self.heard + state.config.sync_time() < now && !self.is_loading();
-        !is_silent || state.trusts_connections_as_earlier()
+        !is_silent
     }
 }
 
@@ -164,10 +159,6 @@ impl PeerState {
     /// It doubles for those. With all of `initLimit` at once, a disk that hangs would keep the others waiting.
     pub(super) fn discovery_time(&self) -> Duration {
         let config = &self.config;
-        if !self.edition.has_contacts() {
-            return config.init_time();
-        }
-
         let first = config.sync_time().max(config.silence_limit());
         first.saturating_mul(2_u32.saturating_pow(self.slow_discoveries)).min(config.init_time())
     }

@@ -1,6 +1,5 @@
 //! The learner's connection to its leader: how often it dials, and when it gives up.
 
-use super::earlier::has_one_deadline_as_earlier;
 use super::{Learner, LearnerStep, REDIAL_PAUSE};
 use crate::config::Config;
 use crate::effect::Effect;
@@ -102,9 +101,7 @@ impl Learner {
 
     /// Each step of the discovery gets all of `initLimit`, as with Apache's server. Each waits for another disk.
     pub(super) fn begin_step(&mut self, state: &PeerState, cx: &StepContext<'_>) {
-        if !has_one_deadline_as_earlier(state) {
-            self.deadline = cx.now.mono + state.config.init_time();
-        }
+        self.deadline = cx.now.mono + state.config.init_time();
     }
 
     /// The leader was heard from, so its timeout of `sync_limit` ticks restarts. Joining as a whole has its own limit.

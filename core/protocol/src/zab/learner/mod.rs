@@ -11,7 +11,6 @@
 mod broadcast;
 mod connection;
 mod discovery;
-mod earlier;
 mod synchronization;
 
 use crate::config::MemberKind;

@@ -3,7 +3,7 @@
 //! The leader sends DIFF, TRUNC or SNAP, then the missing transactions, then NEWLEADER, and finally UPTODATE.
 
 use super::broadcast::append;
-use super::{Learner, LearnerStep, Promise, Refusal, check_epoch, earlier};
+use super::{Learner, LearnerStep, Promise, Refusal, check_epoch};
 use crate::effect::{DropReason, Record};
 use crate::error::Violation;
 use crate::id::{ConnId, Epoch, Zxid};
@@ -268,10 +268,6 @@ impl Learner {
 
         state.history.reset(zxid);
         state.record_snapshot(self.leader);
-        if !state.edition.records_identity() {
-            earlier::install(state, Record::Install { zxid, body }, cx);
-            return Ok(());
-        }
 
         // The configuration files come first. Suppose that the state did, and this server crashed in between. Files that
         // don't know the members in the data look like an operator's, and would count.

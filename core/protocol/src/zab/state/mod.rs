@@ -8,7 +8,6 @@ mod state_machine;
 use crate::collections::{BTreeMap, BTreeSet};
 use crate::config::{BrokenRule, Config, Ensemble, Membership};
 use crate::disk_integrity::DiskIntegrity;
-use crate::edition::Edition;
 use crate::effect::{DropReason, Effect, Effects, Record};
 use crate::id::{ConnId, Epoch, Lsn, ServerId, SessionId, Zxid};
 use crate::lineage::Lineage;
@@ -95,9 +94,9 @@ pub struct PeerState {
     pub(super) lag: DiskLag,
     /// Sessions heard from since the last ping, to be reported to the leader.
     pub touched: BTreeMap<SessionId, i32>,
-    /// Which history the data belongs to. `None` if the driver doesn't store that.
+    /// Which history the data belongs to.
     #[cfg_attr(feature = "checkpoint", serde(default))]
-    pub(super) lineage: Option<Lineage>,
+    pub(super) lineage: Lineage,
     /// Counts the changes of the lineage that should be stored soon.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) lineage_version: u64,
@@ -129,9 +128,6 @@ pub struct PeerState {
     /// While leading: the servers that are short of disk or memory, if the others are a quorum.
     #[cfg_attr(feature = "checkpoint", serde(default))]
     pub(super) short_voters: BTreeSet<ServerId>,
-    /// The rules that apply.
-    #[cfg_attr(feature = "checkpoint", serde(default = "Edition::unnamed"))]
-    pub(super) edition: Edition,
     /// The leader's state that was installed last, if it is known to contain the history that it has replaced.
     #[cfg_attr(feature = "checkpoint", serde(skip))]
     pub(super) contained_in: Option<Zxid>,
@@ -180,7 +176,6 @@ impl PeerState {
         (accepted, current): (Epoch, Epoch),
         history: History,
         integrity: DiskIntegrity,
-        edition: Edition,
     ) -> PeerState {
         // After a crash between writing an epoch's history and writing the epoch, the log is ahead of both epoch files.
         let accepted = accepted.max(current).max(history.last().epoch());
@@ -202,7 +197,7 @@ impl PeerState {
             synced: Lsn(0),
             lag: DiskLag::default(),
             touched: BTreeMap::new(),
-            lineage: None,
+            lineage: Lineage::default(),
             lineage_version: 0,
             peers: BTreeMap::new(),
             refused_server: None,
@@ -213,7 +208,6 @@ impl PeerState {
             short_voters: BTreeSet::new(),
             leader_copy: LeaderCopy::default(),
             is_tree_tentative: false,
-            edition,
             contained_in: None,
             shared_before: None,
         }

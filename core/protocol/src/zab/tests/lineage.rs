@@ -15,13 +15,7 @@ fn start(me: i64, count: i64, log: &[Zxid]) -> TestPeer {
     let mut one = TestPeer::start(me, Zxid::ZERO, log);
     let PeerState { history, current, .. } = one.peer.state.clone();
     let integrity = DiskIntegrity::of_disk(current, history.last());
-    one.peer = Peer::new(
-        Config::new(ServerId(me), voters(count)),
-        (current, current),
-        history,
-        integrity,
-        crate::edition::Edition::CURRENT,
-    );
+    one.peer = Peer::new(Config::new(ServerId(me), voters(count)), (current, current), history, integrity);
     let now = Now { mono: one.now, wall_ms: 0 };
     one.peer.begin(OWN.parse().ok(), 1, now, &mut Effects::new(), &mut one.state_machine);
     one
@@ -328,8 +322,8 @@ fn one_of_two_voters_stays_without_a_vote_if_its_disk_may_come_back() {
         (DiskIntegrity::lost(z(1, 1)), false),
     ] {
         let mut one = start(ME, 2, &[]);
-        let PeerState { config, history, current, edition, .. } = one.peer.state.clone();
-        one.peer = Peer::new(config, (current, current), history, integrity, edition);
+        let PeerState { config, history, current, .. } = one.peer.state.clone();
+        one.peer = Peer::new(config, (current, current), history, integrity);
         one.peer.begin(None, 1, Now { mono: one.now, wall_ms: 0 }, &mut Effects::new(), &mut one.state_machine);
 
         one.hear(1, told(Looking, 1, OWN, 2));
@@ -376,7 +370,7 @@ fn an_empty_server_in_the_place_of_apaches_is_not_new() {
     one.hear(2, note(Looking, 2, (1, z(1, 2)), 1));
 
     let empty: Lineage = "log=0,0 disk=2,1".parse().unwrap();
-    assert!(one.peer.lineage().unwrap().identity.knew_earlier_disk_of(&empty.identity));
+    assert!(one.peer.lineage().identity.knew_earlier_disk_of(&empty.identity));
 }
 
 #[test]
@@ -441,10 +435,9 @@ fn a_disk_keeps_its_id_if_it_has_its_promise_and_only_lacks_its_first_epoch() {
             (Epoch(accepted), Epoch(0)),
             one.peer.state.history.clone(),
             DiskIntegrity::Empty,
-            crate::edition::Edition::CURRENT,
         );
         let now = Now { mono: one.now, wall_ms: 0 };
         one.peer.begin(Some(stored.clone()), 1, now, &mut Effects::new(), &mut one.state_machine);
-        assert_eq!(one.peer.lineage().unwrap().is_of_same_disk(&stored), is_kept, "{log} {accepted}");
+        assert_eq!(one.peer.lineage().is_of_same_disk(&stored), is_kept, "{log} {accepted}");
     }
 }

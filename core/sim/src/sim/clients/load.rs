@@ -1,14 +1,13 @@
 //! The load of a deployment: clients that write and read one znode at a steady rate, to measure what applications would
 //! experience. They are real client sessions, but views and traces leave them out.
 //!
-//! The clients take turns, connected or not, and repeat an unanswered request on their next connection. Without
-//! `Edition::pins_load`, a request goes to the connected client that has the fewest pending ones instead.
+//! The clients take turns, connected or not, and repeat an unanswered request on their next connection.
 //!
 //! They behave as applications with Apache Curator do. They ping while a request waits, so they stay at a follower that
 //! has lost its leader until it notices that. After a session timeout without a connection, they give up their session
 //! without closing it, and open a new one. Runs that were saved without `Setup::with_curator_clients` have neither.
 
-use crate::sim::actor::{Actor, Actors};
+use crate::sim::actor::Actor;
 use crate::sim::clients::experience::{Experience, SiteOutcome};
 use crate::sim::clients::measurements::{Measurements, Sample};
 use crate::sim::clients::{ClientDriver, Clients};
@@ -192,7 +191,7 @@ impl Clients {
         let reads = load.read_credit / load.rates.writes_per_second;
         load.read_credit %= load.rates.writes_per_second;
 
-        let is_sent = match self.next_load_client(cx, LoadRequest::Write) {
+        let is_sent = match self.next_load_client(LoadRequest::Write) {
             Some(id) => self.driver(cx, net, processes, id).write_load(),
             None => false,
         };
@@ -200,7 +199,7 @@ impl Clients {
             self.measure(cx, |measurements, now| measurements.at(now).failed_writes += 1);
         }
         for _ in 0..reads {
-            if let Some(id) = self.next_load_client(cx, LoadRequest::Read) {
+            if let Some(id) = self.next_load_client(LoadRequest::Read) {
                 self.driver(cx, net, processes, id).read_load();
             }
         }
@@ -260,7 +259,7 @@ impl Clients {
         self.add_load_clients(cx, net, count);
     }
 
-    fn next_load_client(&mut self, cx: &Context, request: LoadRequest) -> Option<ClientId> {
+    fn next_load_client(&mut self, request: LoadRequest) -> Option<ClientId> {
         let load = self.load.as_mut()?;
         let count = load.count();
         let turn = match request {
@@ -268,8 +267,7 @@ impl Clients {
             LoadRequest::Read => &mut load.read_turn,
         };
 
-        let number =
-            if cx.options.edition.pins_load() { *turn % count } else { least_busy(&self.actors, *turn, count)? };
+        let number = *turn % count;
         *turn = number + 1;
         Some(load_client(number))
     }
@@ -358,10 +356,10 @@ impl Clients {
 
 impl ClientDriver<'_> {
     /// The server that a client of the load tries after `server`. Each client has its own random order. `None` for
-    /// other clients and in earlier editions, where the order of ids applies.
+    /// other clients, for which the order of ids applies.
     pub(super) fn shuffled_server_after(&self, server: ServerId) -> Option<ServerId> {
         let options = &self.cx.options;
-        if !options.edition.pins_load() || !options.is_load(self.place()) {
+        if !options.is_load(self.place()) {
             return None;
         }
         next_server(options.spec.seed, self.id, server, self.processes.ids())
@@ -458,9 +456,7 @@ impl ClientDriver<'_> {
         if is_fresh && allows_read_only(self.cx) {
             self.send_load(&["create -e -s ", LOAD_ZNODE, "- 1"].concat());
         }
-        if self.cx.options.edition.pins_load() {
-            self.repeat_unanswered();
-        }
+        self.repeat_unanswered();
     }
 
     fn repeat_unanswered(&mut self) {
@@ -551,24 +547,6 @@ fn load_session(cx: &Context) -> Client {
         client = client.with_pings_while_waiting();
     }
     if allows_read_only(cx) { client.with_read_only() } else { client }
-}
-
-/// The number of the connected client with the fewest pending requests. Of several, it is the first from `turn` on.
-fn least_busy(actors: &Actors, turn: u32, count: u32) -> Option<u32> {
-    let mut best = None;
-    let mut fewest = MAX_PENDING;
-    for number in (turn..count).chain(0..turn) {
-        let client = &actors.get(&load_client(number))?.client;
-        let pending = client.pending().count();
-        if client.is_served() && pending < fewest {
-            best = Some(number);
-            fewest = pending;
-        }
-        if fewest == 0 {
-            break;
-        }
-    }
-    best
 }
 
 /// The server that follows `after` in a client's own order. The first one follows the last.

@@ -45,7 +45,7 @@ impl Cluster {
         }
 
         let listening = self.is_listening(from, to);
-        let is_refused = !listening && !self.net.is_unanswered(conn) && self.net.passes_refusal(from, to);
+        let is_refused = !listening && !self.net.is_unanswered(conn) && self.net.passes_both_ways(from, to);
         let up = self.net.decide_dial(self.cx.now, conn, listening, &mut self.cx.queue);
 
         match (from, to) {

@@ -37,7 +37,7 @@ impl Cluster {
         let usual = WorldSpec { start: StartMode::None, trace: false, ..WorldSpec::default() };
         let spec = WorldSpec { seed, servers, reconfig, snap_count, first_vote, ..usual };
         let ids: Vec<ServerId> = (1..=i64::from(servers)).map(ServerId).collect();
-        let mut other = Cluster::new(spec, self.cx.options.edition, &ids);
+        let mut other = Cluster::new(spec, &ids);
 
         other.cx.options.expect_operator();
         let age_ms = self.cx.rng.between(DAY_MS / 2, DAY_MS).cast_signed();
@@ -81,9 +81,7 @@ impl Cluster {
         }
 
         // A real server stores its lineage every few seconds, and when it is stopped.
-        if self.cx.options.edition.records_identity() {
-            self.servers.processes[index].store_lineage();
-        }
+        self.servers.processes[index].store_lineage();
 
         self.client(OPERATOR).kill();
         for (server, _) in members.members() {

@@ -21,7 +21,6 @@ use crate::sim::spec::WorldSpec;
 use crate::sim::streams;
 use crate::sim::view::Place;
 use alloc::boxed::Box;
-use zebu_protocol::edition::Edition;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::rng::Rng;
 
@@ -53,10 +52,10 @@ pub(super) enum FollowUp {
 }
 
 impl Cluster {
-    pub fn new(spec: WorldSpec, edition: Edition, ids: &[ServerId]) -> Cluster {
+    pub fn new(spec: WorldSpec, ids: &[ServerId]) -> Cluster {
         let root = Rng::new(spec.seed);
-        let net = Net::new(&spec, edition, root.fork(streams::NETWORK));
-        let mut cx = Context::new(Options::new(spec, edition), ids, root.fork(streams::CONTEXT));
+        let net = Net::new(&spec, root.fork(streams::NETWORK));
+        let mut cx = Context::new(Options::new(spec), ids, root.fork(streams::CONTEXT));
         let servers = Servers::new(&mut cx, ids, &root);
 
         Cluster { cx, net, clients: Clients::default(), servers, backup: None }

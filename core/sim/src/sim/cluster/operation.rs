@@ -70,7 +70,7 @@ impl Cluster {
     fn waiting_message(&self, index: usize, from: ServerId, port: Port) -> Option<ChannelId> {
         let processes = &self.servers.processes;
         self.net.waiting_message(from, processes[index].id, |conn, kind| match port {
-            Port::Election => kind == ConnKind::Election && processes.accepts_notification(&self.cx, index, from, conn),
+            Port::Election => kind == ConnKind::Election && processes.accepts_notification(index, from, conn),
             Port::Quorum => kind == ConnKind::Quorum,
         })
     }
@@ -145,9 +145,7 @@ impl Cluster {
 
         let process = &mut self.servers.processes[index];
         process.disk.replace(*backup);
-        if self.cx.options.edition.records_identity() {
-            process.disk.media.lineage = Lineage::of_restore(process.id, base, skipped, process.rng.next_u64());
-        }
+        process.disk.media.lineage = Lineage::of_restore(process.id, base, skipped, process.rng.next_u64());
         self.begin_history(base);
     }
 

@@ -72,7 +72,7 @@ pub enum Operation {
 
 impl Operation {
     /// Whether this action switches the world to its rules for operators (`Options::expect_operator`). From then on
-    /// files may be missing, and servers of earlier editions get a lineage, which changes their runs.
+    /// files may be missing.
     pub(crate) fn needs_operator(&self) -> bool {
         !matches!(self, Operation::TakeClient(_))
     }

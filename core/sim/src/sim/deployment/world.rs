@@ -11,7 +11,6 @@ use alloc::vec::Vec;
 use core::time::Duration;
 use zebu_protocol::collections::BTreeMap;
 use zebu_protocol::config::{Config, Ensemble, LocalSessions};
-use zebu_protocol::edition::Edition;
 use zebu_protocol::id::{Epoch, ServerId};
 
 /// A real server closes an election connection that has had no acknowledgement for this long.
@@ -102,18 +101,17 @@ impl World {
     /// # Errors
     /// Like [`Deployment::validate`].
     pub fn deployed(deployment: &Deployment, spec: WorldSpec) -> Result<World, DeploymentError> {
-        World::deployed_in(deployment, spec, Edition::CURRENT, true)
+        World::deployed_with(deployment, spec, true)
     }
 
-    pub(crate) fn deployed_in(
+    pub(crate) fn deployed_with(
         deployment: &Deployment,
         spec: WorldSpec,
-        edition: Edition,
         has_curator_clients: bool,
     ) -> Result<World, DeploymentError> {
         let ensemble = deployment.validate()?;
         let ids: Vec<ServerId> = ensemble.members().map(|(id, _)| id).collect();
-        let mut world = World::with_servers(WorldSpec { reconfig: false, sweep: None, ..spec }, edition, &ids);
+        let mut world = World::with_servers(WorldSpec { reconfig: false, sweep: None, ..spec }, &ids);
 
         // The ensemble has run before, so each server is in epoch 1. If the deployment names a leader, only that server
         // is in epoch 2. Votes compare the epoch first, so it wins the first election.
@@ -121,7 +119,7 @@ impl World {
         for process in world.cluster.servers.processes.iter_mut() {
             process.disk.media.accepted = latest;
             process.disk.media.current = if deployment.leader == Some(process.id) { latest } else { Epoch(1) };
-            process.counts_syncs = edition.has_one_set_of_rules();
+            process.counts_syncs = true;
             process.sync_time = deployment.server(process.id).and_then(|server| server.sync_us).map(around);
         }
 

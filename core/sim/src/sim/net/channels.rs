@@ -14,9 +14,7 @@ const MAX_SEND_AGAIN: u32 = 6;
 impl Net {
     /// Sends a message. Returns its number, or `None` if the connection is closed.
     pub fn send(&mut self, now: Instant, id: ChannelId, payload: Payload, queue: &mut Queue) -> Option<u64> {
-        if self.simulates_tcp() {
-            self.on_transmission(now, id, queue);
-        }
+        self.on_transmission(now, id, queue);
         if !self.is_acknowledged(id.conn) {
             self.plan_giving_up(now, id, queue);
         }
@@ -46,7 +44,7 @@ impl Net {
         let Some(Direction { from, to }) = self.direction(id) else { return number };
         self.next_packet += 1;
 
-        let leaves = if self.simulates_tcp() { self.departure(now, id) } else { now };
+        let leaves = self.departure(now, id);
         let arrives = leaves + self.latency(from, to) + self.draw_unsteady_delay(from, to);
         let is_copied = self.draw_copy(from, to, &payload);
 
@@ -228,26 +226,20 @@ impl Net {
                 continue;
             }
             self.push(now, incoming.opposite(), Payload::Fin, queue);
-            if self.simulates_tcp() {
-                self.delay_reset(now, incoming, queue);
-            }
+            self.delay_reset(now, incoming, queue);
         }
     }
 
     /// Schedules the arrival of stalled messages to `place` again, after a pause or a cut has ended. With a `sender`,
     /// only the messages from it continue.
     pub fn unstall(&mut self, now: Instant, sender: Option<Place>, place: Place, queue: &mut Queue) {
-        if let Some(sender) = sender
-            && self.simulates_tcp()
-        {
+        if let Some(sender) = sender {
             self.retransmit(now, sender, place, queue);
             return;
         }
 
-        let stalled = self.channels_where(&|conn, towards| {
-            let Direction { from, to } = conn.direction(towards);
-            to == place && sender.is_none_or(|sender| sender == from) && conn.channel(towards).stalled > 0
-        });
+        let stalled = self
+            .channels_where(&|conn, towards| conn.direction(towards).to == place && conn.channel(towards).stalled > 0);
         for id in stalled {
             self.unstall_channel(now, id, queue);
         }

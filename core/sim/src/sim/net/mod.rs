@@ -36,7 +36,6 @@ use bytes::Bytes;
 use core::time::Duration;
 use serde::Serialize;
 use zebu_protocol::collections::BTreeMap;
-use zebu_protocol::edition::Edition;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::rng::Rng;
 use zebu_protocol::time::Instant;
@@ -248,8 +247,6 @@ pub(crate) struct Net {
     #[serde(skip)]
     ack_timeout: Option<Duration>,
     #[serde(skip)]
-    edition: Edition,
-    #[serde(skip)]
     pub topology: Topology,
     /// The servers whose messages wait until a scenario asks for them.
     #[serde(skip)]
@@ -270,10 +267,9 @@ const DIAL_TIMEOUT: Duration = Duration::from_millis(1000);
 const SEND_AGAIN: Duration = Duration::from_millis(200);
 
 impl Net {
-    pub fn new(spec: &WorldSpec, edition: Edition, rng: Rng) -> Net {
+    pub fn new(spec: &WorldSpec, rng: Rng) -> Net {
         let dead_after_ms = spec.hazards.dead_after_ms;
         Net {
-            edition,
             conns: BTreeMap::new(),
             links: BTreeMap::new(),
             topology: Topology::default(),
@@ -318,12 +314,6 @@ impl Net {
     /// Whether neither direction of a link is cut.
     pub fn passes_both_ways(&self, a: Place, b: Place) -> bool {
         !self.is_cut(a, b) && !self.is_cut(b, a)
-    }
-
-    /// Whether `from` would get the refusal if no server listened at `to`. If TCP isn't simulated, a refusal even
-    /// passes a cut link between servers.
-    pub fn passes_refusal(&self, from: Place, to: Place) -> bool {
-        if self.simulates_tcp() { self.passes_both_ways(from, to) } else { !self.topology.is_cut(from, to) }
     }
 
     /// The shortest round trip between two servers, with the delays of faults.
@@ -443,7 +433,7 @@ mod tests {
     /// A connection from A to B.
     fn connected() -> (Net, Queue, u64) {
         let spec = WorldSpec { latency: Span::millis(1, 50), ..WorldSpec::default() };
-        let (mut net, mut queue) = (Net::new(&spec, Edition::Second, Rng::new(3)), Queue::default());
+        let (mut net, mut queue) = (Net::new(&spec, Rng::new(3)), Queue::default());
         let conn = net.dial(Instant::ZERO, ConnKind::Quorum, A, B, &mut queue);
         let (now, _) = queue.pop().unwrap();
         assert!(net.decide_dial(now, conn, true, &mut queue));

@@ -1,5 +1,4 @@
-//! Imitates the timing of Linux's TCP on bad links: retransmissions, repeated connection attempts and keepalive. It
-//! applies if `Net::simulates_tcp`.
+//! Imitates the timing of Linux's TCP on bad links: retransmissions, repeated connection attempts and keepalive.
 //!
 //! TCP doesn't learn that a link has healed, and doubles its wait after each lost retransmission. So a cut can stop a
 //! connection for twice as long as the cut lasts.
@@ -52,15 +51,11 @@ pub(super) struct Slowdown {
 }
 
 impl Net {
-    pub(super) fn simulates_tcp(&self) -> bool {
-        self.edition.simulates_connections() || self.topology.distances.is_some()
-    }
-
     /// How long `from` tries to connect, repeating its SYN as TCP does. `None` if that isn't simulated for `from`: an
     /// attempt over a cut link then fails after `DIAL_TIMEOUT`.
     pub fn dial_timeout(&self, from: Place) -> Option<Duration> {
         match self.topology.dial_timeout(from) {
-            None if self.simulates_tcp() && matches!(from, Place::Server(_)) => Some(CONNECT_TIMEOUT),
+            None if matches!(from, Place::Server(_)) => Some(CONNECT_TIMEOUT),
             of_deployment => of_deployment,
         }
     }
@@ -68,8 +63,7 @@ impl Net {
     /// How long a machine waits for an acknowledgement before it closes a connection; for ever if `None`.
     pub(super) fn ack_timeout(&self, kind: ConnKind) -> Option<Duration> {
         match kind {
-            ConnKind::Election if self.simulates_tcp() => Some(ELECTION_ACK_TIMEOUT),
-            ConnKind::Election => self.ack_timeout,
+            ConnKind::Election => Some(ELECTION_ACK_TIMEOUT),
             // On a real server's other connections, the protocol's timeouts come first.
             ConnKind::Quorum | ConnKind::Client if self.topology.distances.is_some() => None,
             ConnKind::Quorum | ConnKind::Client => self.ack_timeout,

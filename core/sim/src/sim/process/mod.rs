@@ -3,6 +3,7 @@
 //! `Process` only holds the state of one machine. The code in `servers` passes inputs to it and carries out its
 //! effects.
 
+pub(super) mod apache_election;
 pub(super) mod client_lag;
 mod disk_work;
 mod ensemble;
@@ -15,6 +16,7 @@ pub(crate) use processes::Processes;
 use crate::sim::clock::Clock;
 use crate::sim::command::fault::FaultyServer;
 use crate::sim::disk::{Disk, Media};
+use crate::sim::process::apache_election::ApacheElection;
 use crate::sim::process::client_lag::ClientLag;
 use crate::sim::process::space::{Monitor, Sizes};
 use crate::sim::running_snapshot::RunningSnapshot;
@@ -29,7 +31,6 @@ use serde::Serialize;
 use zebu_protocol::client_conn::ClientConn;
 use zebu_protocol::collections::{BTreeMap, BTreeSet};
 use zebu_protocol::config::{BrokenRule, Ensemble};
-use zebu_protocol::edition::Edition;
 use zebu_protocol::effect::Record;
 use zebu_protocol::id::{ClientConnId, Lsn, ServerId, SessionId, Zxid};
 use zebu_protocol::input::Input;
@@ -99,8 +100,10 @@ pub(crate) struct Process {
     /// The configuration that it starts with, if it differs from the world's.
     pub own_config: Option<Ensemble>,
     pub setup: Setup,
-    /// The release that is installed, if it differs from the world's.
-    pub edition: Option<Edition>,
+    /// Whether it elects as Apache's server does, from its next start on.
+    pub runs_apache: bool,
+    /// That election, while the process runs. It takes the place of the server's own.
+    pub apache_election: Option<ApacheElection>,
     /// Whether it keeps a manifest and reports its position.
     pub keeps_manifest: bool,
     /// From this time on, new commits are a reason to store the lineage again. `None` if they never are (see
@@ -192,7 +195,8 @@ impl Process {
             committed: Zxid::ZERO,
             own_config: None,
             setup: Setup::World,
-            edition: None,
+            runs_apache: false,
+            apache_election: None,
             keeps_manifest: false,
             lineage_due: None,
             lineage_commit: Zxid::ZERO,
@@ -245,7 +249,9 @@ impl Process {
     }
 
     fn own_deadline(&self) -> Option<Instant> {
-        self.server.as_ref().and_then(Server::next_deadline).map(|(at, _)| at)
+        let of_server = self.server.as_ref().and_then(Server::next_deadline).map(|(at, _)| at);
+        let of_election = self.apache_election.as_ref().and_then(ApacheElection::next_deadline);
+        of_server.into_iter().chain(of_election).min()
     }
 
     /// What its server wants the next tick for.
@@ -300,7 +306,7 @@ impl Process {
 
     /// Stores the lineage, and with it the floor of the manifest.
     pub fn store_lineage(&mut self) {
-        if let Some(lineage) = self.server.as_ref().and_then(|server| server.peer().lineage()) {
+        if let Some(lineage) = self.server.as_ref().map(|server| server.peer().lineage()) {
             self.stored_lineage = self.lineage_version();
             self.disk.media.lineage = lineage;
             self.disk.media.raise_floor();
@@ -322,6 +328,7 @@ impl Process {
         if let Some(server) = self.server.take() {
             self.committed = server.peer().state().history.committed();
         }
+        self.apache_election = None;
         self.paused = false;
         self.busy_until = None;
         self.work = Duration::ZERO;

@@ -47,7 +47,10 @@ impl ServerDriver<'_> {
             let process = &mut self.processes[self.index];
             let now = process.clock.now(self.cx.now);
             let Some(server) = &mut process.server else { break };
-            server.step(now, input, &mut fx);
+            match &mut process.apache_election {
+                Some(election) => election.step(server, now, input, &mut fx),
+                None => server.step(now, input, &mut fx),
+            }
             self.carry_out(&mut fx);
             self.kill_if_out_of_memory();
         }

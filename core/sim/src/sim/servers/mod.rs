@@ -38,7 +38,6 @@ use alloc::format;
 use alloc::vec::Vec;
 use core::time::Duration;
 use zebu_protocol::config::{Ensemble, Member, MemberKind};
-use zebu_protocol::edition::Edition;
 use zebu_protocol::effect::Effects;
 use zebu_protocol::id::ServerId;
 use zebu_protocol::input::Input;
@@ -148,13 +147,6 @@ impl Servers {
         self.processes.push(process);
         cx.checks.new_server(id);
         self.start(cx, net, clients, self.processes.len() - 1);
-    }
-
-    /// From its next start on, this server follows the rules of `edition`, like a server of another release.
-    pub fn install_edition(&mut self, server: ServerId, edition: Edition) {
-        if let Some(process) = self.processes.of_mut(server) {
-            process.edition = Some(edition);
-        }
     }
 
     /// Compares the reference model's tree with that of each server that has applied everything committed.

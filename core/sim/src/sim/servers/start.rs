@@ -4,6 +4,7 @@ use crate::sim::clients::Clients;
 use crate::sim::context::Context;
 use crate::sim::disk::Media;
 use crate::sim::net::Net;
+use crate::sim::process::apache_election::ApacheElection;
 use crate::sim::rule::Rule;
 use crate::sim::servers::verdict::Beginning;
 use crate::sim::servers::{ServerDriver, Servers};
@@ -45,7 +46,7 @@ impl ServerDriver<'_> {
     fn start_or_resume(&mut self, resumption: Option<&Resumption>) {
         let server = self.id();
         let config = self.processes.config_of(&self.cx.options, self.index);
-        if self.cx.options.has_manifests() && self.process().edition.is_none() {
+        if self.cx.options.has_manifests() && !self.process().runs_apache {
             self.process_mut().keeps_manifest = true;
         }
         let recovered = match self.recover(&config) {
@@ -103,14 +104,11 @@ impl ServerDriver<'_> {
         let seed = process.rng.next_u64();
         let now = process.clock.now(self.cx.now);
         let snapshot = recovered.snapshot;
-        let lineage = if options.has_lineages() { Some(process.disk.media.lineage.clone()) } else { None };
-        let edition = process.edition.unwrap_or(options.edition);
+        let lineage = Some(process.disk.media.lineage.clone());
 
         let mut server = match resumption {
             Some(from) => Server::resume(config, seed, recovered, from, Unshared::default(), now, fx),
-            None => {
-                Server::load(config, seed, recovered, Unshared::default(), now, edition).begin(lineage, seed, now, fx)
-            }
+            None => Server::start_with_lineage(config, seed, recovered, lineage, Unshared::default(), now, fx),
         };
         if options.spec.history_from_disk {
             server.offer_disk(snapshot);
@@ -119,14 +117,15 @@ impl ServerDriver<'_> {
         if process.keeps_manifest {
             server.enable_position_reports();
         }
+        if process.runs_apache {
+            process.apache_election = Some(ApacheElection::start(&server, now, fx));
+        }
 
         process.server = Some(server);
         let stores_by_time = options.stores_lineage_by_time() || process.keeps_manifest;
         process.lineage_due = stores_by_time.then_some(self.cx.now);
-        if edition.records_identity() {
-            // The others must not learn the id of a new disk before it is stored.
-            process.store_changed_lineage(self.cx.now);
-        }
+        // The others must not learn the id of a new disk before it is stored.
+        process.store_changed_lineage(self.cx.now);
     }
 
     /// Recovers the state from the server's disk. `None` if the server refuses to start.

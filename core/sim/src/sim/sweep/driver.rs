@@ -199,7 +199,7 @@ impl SweepDriver {
             faults: RandomFaults::draw(seed),
             load: load.starting_at(schedule::first_client(seed, modes)),
             changes: if spec.reconfig { Some(RandomReconfig::draw(seed, servers)) } else { None },
-            wipes: if sweep.bare { None } else { DiskWipes::draw(seed) },
+            wipes: DiskWipes::draw(seed),
             schedule: FaultSchedule::draw(seed, modes),
             modes,
             has_model: sweep.model,
@@ -361,7 +361,7 @@ impl SweepDriver {
             // but only a leader, if one is possible.
             Some(_) if world.spec().reconfig => self.wait_for_leader(world),
             Some(quorum) => self.begin_recovery(world, Phase::PartialRecovery(quorum)),
-            None if world.edition().simulates_connections() && rng.below(2) == 0 => {
+            None if rng.below(2) == 0 => {
                 RandomFaults::mend(world);
                 world.cut_at_random(&mut rng);
                 self.wait_for_leader(world);

@@ -45,8 +45,6 @@ pub struct SweepOptions {
     pub local_sessions: bool,
     /// The configuration changes during the run.
     pub reconfig: bool,
-    /// With the rules of the first [edition](zebu_protocol::edition), and without wiped disks.
-    pub bare: bool,
 }
 
 /// A sweep with failure modes. Without any, seeds run exactly like those of [`run_seed`], [`watch_seed`] and
@@ -66,13 +64,13 @@ impl Sweep {
 
     /// The few options that identify a seed's world. [`draw`] derives all others from them.
     pub fn spec(&self, seed: u64) -> WorldSpec {
-        let SweepOptions { servers, broken, model, local_sessions, reconfig, bare } = self.options;
+        let SweepOptions { servers, broken, model, local_sessions, reconfig } = self.options;
         let fixed_size = servers.is_some();
         let failures = self.failures.bits();
-        let varied = !bare && self.failures != FailureModes::OPERATOR;
-        let manifests = !bare;
+        let varied = self.failures != FailureModes::OPERATOR;
+        let manifests = true;
         let sweep =
-            SweepSpec { fixed_size, model, local_sessions, bare, varied, manifests, failures, ..SweepSpec::default() };
+            SweepSpec { fixed_size, model, local_sessions, varied, manifests, failures, ..SweepSpec::default() };
 
         let usual = WorldSpec::default();
         let servers = servers.unwrap_or(usual.servers);
@@ -204,17 +202,15 @@ fn draw_driver(seed: u64, spec: &mut WorldSpec) {
 }
 
 /// Draws the options of a seed that the model checks.
-fn draw_for_model(spec: &mut WorldSpec, options: &SweepSpec) {
+fn draw_for_model(spec: &mut WorldSpec) {
     let seed = spec.seed;
     // Observers serve clients like followers do: half of the seeds have some.
     spec.observers = (seed % 4).saturating_sub(1) as u32;
     spec.service = ServiceRules { local_sessions: spec.service.local_sessions, ..draw_rules(seed) };
 
-    if !options.bare {
-        // The model checks every response, so it finds a read that is answered too early or too late.
-        let mut rng = Rng::new(seed).fork(sweep_streams::SUBMITTED_READS);
-        spec.submitted_reads = *rng.pick(&[0, 1, 16, 16]).unwrap_or(&0);
-    }
+    // The model checks every response, so it finds a read that is answered too early or too late.
+    let mut rng = Rng::new(seed).fork(sweep_streams::SUBMITTED_READS);
+    spec.submitted_reads = *rng.pick(&[0, 1, 16, 16]).unwrap_or(&0);
 }
 
 /// Completes a [`Sweep::spec`] with the options that its seed draws. A spec that isn't a sweep's is returned unchanged.
@@ -228,9 +224,7 @@ pub fn draw(given: WorldSpec) -> WorldSpec {
     spec.broken = given.broken;
     spec.trace = given.trace;
     spec.reconfig = given.reconfig;
-    if !options.bare {
-        draw_driver(seed, &mut spec);
-    }
+    draw_driver(seed, &mut spec);
     if options.local_sessions {
         spec.service.local_sessions = LocalSessions::Upgrading;
     }
@@ -242,7 +236,7 @@ pub fn draw(given: WorldSpec) -> WorldSpec {
         variation::draw_tick(&mut spec);
     }
     if options.model {
-        draw_for_model(&mut spec, &options);
+        draw_for_model(&mut spec);
     }
 
     // Three old voters and a new one: the ensemble must grow from an odd number (see `begin_to_grow`).

@@ -36,8 +36,8 @@ impl LineageWriter {
     pub fn store(&mut self, peer: &Peer) -> bool {
         let present = (peer.lineage_version(), peer.state().history.committed());
         let has_changed = peer.lineage_version() != 0 && std::mem::replace(&mut self.sent, present) != present;
-        if has_changed && let Some(lineage) = peer.lineage() {
-            self.manifest.set_lineage(lineage);
+        if has_changed {
+            self.manifest.set_lineage(peer.lineage());
         }
         has_changed
     }

@@ -175,10 +175,8 @@ impl Peer {
 
     /// A vote is about to be sent to `server`. Only changes after this are news to it.
     pub(in crate::zab) fn note_what_is_told(&mut self, server: ServerId, now: Instant) {
-        if self.state.edition.has_contacts() {
-            let told = self.news_for(server, now);
-            self.doubts.told.insert(server, told);
-        }
+        let told = self.news_for(server, now);
+        self.doubts.told.insert(server, told);
     }
 
     fn news_for(&self, server: ServerId, now: Instant) -> Told {

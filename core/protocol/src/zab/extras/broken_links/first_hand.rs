@@ -66,9 +66,6 @@ pub(in crate::zab) enum Progress {
 impl Peer {
     /// Acts on the contacts. To be called whenever they may have changed.
     pub(in crate::zab) fn review_election(&mut self, cx: &mut StepContext<'_>) {
-        if !self.state.edition.has_contacts() {
-            return;
-        }
         let now = cx.now.mono;
         let has_quorum = self.quorum_for_proposal(now).is_some();
         let Role::Looking(Election::Voting(voting)) = &mut self.role else { return };
@@ -261,9 +258,6 @@ impl Peer {
 
     /// Whether the election may end with this leader: it is heard, and hasn't said that it has no quorum.
     pub(in crate::zab) fn may_elect(&self, leader: ServerId, now: Instant) -> bool {
-        if !self.state.edition.has_contacts() {
-            return true;
-        }
         if leader == self.state.config.id {
             return self.claimed_quorum(now) != Some(false);
         }

@@ -29,13 +29,10 @@ pub(in crate::zab) struct Patience {
 }
 
 impl Patience {
-    /// A role begins. `None` in an earlier edition.
-    pub(in crate::zab) fn start(state: &PeerState, now: Instant) -> Option<Patience> {
-        if !state.edition.has_contacts() {
-            return None;
-        }
+    /// A role begins.
+    pub(in crate::zab) fn start(state: &PeerState, now: Instant) -> Patience {
         let interval = state.config.min_notification;
-        Some(Patience { began: now, excused_until: now, check_at: now + interval, interval })
+        Patience { began: now, excused_until: now, check_at: now + interval, interval }
     }
 
     pub(in crate::zab) fn next_check(&self) -> Instant {

@@ -32,11 +32,8 @@ impl Peer {
             return false;
         }
 
-        let outcome = match &mut self.role {
-            Role::Leading(leader) => match leader.check_voter_as_earlier(&self.state, *from, notification) {
-                Ok(()) => self.check_voters(cx.now.mono),
-                Err(why) => Err(why),
-            },
+        let outcome = match &self.role {
+            Role::Leading(_) => self.check_voters(cx.now.mono),
             Role::Learning(learner) if *from == learner.leader() => {
                 self.check_vote_of_leader(notification, cx.now.mono)
             }

@@ -34,7 +34,7 @@ impl PeerState {
     /// Whether `leader` has shown what it knows of its history, and that doesn't conflict. Its vote may have come through
     /// a server that can't tell.
     pub(in crate::zab) fn may_follow(&self, leader: ServerId) -> bool {
-        !self.edition_records_peers() || self.peers.get(&leader).is_some_and(|info| info.conflict().is_none())
+        self.peers.get(&leader).is_some_and(|info| info.conflict().is_none())
     }
 
     /// Whether a learner has another history, or an epoch that is about to be disproved.
@@ -45,13 +45,10 @@ impl PeerState {
     /// Compares the lineages of all peers with this server's, which may have grown since the last time.
     pub(in crate::zab) fn compare_lineages(&mut self, state_machine: &dyn StateMachine) {
         // Znodes that may never be committed are no facts.
-        if !self.is_tree_tentative
-            && let Some(lineage) = &mut self.lineage
-            && lineage.oldest.at < self.history.committed()
-        {
-            lineage.oldest = state_machine.oldest_znodes();
+        if !self.is_tree_tentative && self.lineage.oldest.at < self.history.committed() {
+            self.lineage.oldest = state_machine.oldest_znodes();
         }
-        let Some(own) = self.present_lineage() else { return };
+        let own = self.present_lineage();
 
         for info in self.peers.values_mut() {
             let was_foreign = info.conflict().is_some();
@@ -73,7 +70,7 @@ impl PeerState {
             return Some(kept);
         }
 
-        let committed = self.lineage.as_ref()?.known_commit();
+        let committed = self.lineage.known_commit();
         if committed != Zxid::ZERO {
             // The start of an epoch is no transaction.
             if to < committed && committed.counter() != 0 {
@@ -83,7 +80,7 @@ impl PeerState {
         }
 
         // Data without a stored lineage doesn't show what is committed. But a leader has all proposals of its epoch.
-        let last = if self.edition.records_identity() { self.known_end() } else { self.history.last() };
+        let last = self.known_end();
         let theirs = &self.peers.get(&leader)?.lineage;
         let is_unknown_to_leader = last.epoch() == epoch && theirs.current == Some(epoch) && theirs.last < last;
         if to < last && is_unknown_to_leader {
@@ -102,12 +99,12 @@ impl PeerState {
     /// too, and is treated alike. Such a server can't notice another history. A server that has sent nothing is neither
     /// this nor [known as Zebu](Peer::is_known_as_zebu).
     pub(in crate::zab) fn runs_apache(&self, server: ServerId) -> bool {
-        self.edition.records_identity() && self.peers.get(&server).is_some_and(|info| !info.lineage.has_disk_id())
+        self.peers.get(&server).is_some_and(|info| !info.lineage.has_disk_id())
     }
 
     /// Whether this server has led `epoch` or a later one alone, unknown to a `leader` of that epoch.
     pub(in crate::zab) fn has_left_alone(&self, leader: ServerId, epoch: Epoch) -> bool {
-        let was_alone = self.lineage.as_ref().is_some_and(|lineage| lineage.led_alone >= Some(epoch));
+        let was_alone = self.lineage.led_alone >= Some(epoch);
         was_alone && self.history.last() > Zxid::ZERO && self.runs_apache(leader)
     }
 
@@ -126,8 +123,8 @@ impl PeerState {
 
     /// The epoch that this server has just promised to itself as a candidate doesn't count here.
     fn lineage_that_ends_alone(&self) -> Option<Lineage> {
-        let mut own = self.present_lineage()?;
-        own.led_alone = self.lineage.as_ref()?.led_alone;
+        let mut own = self.present_lineage();
+        own.led_alone = self.lineage.led_alone;
         own.ends_alone().then_some(own)
     }
 
@@ -257,7 +254,7 @@ impl Peer {
         self.state.learn_lineage_of(leader);
 
         let last = self.state.history.last();
-        let is_missing = self.state.lineage.as_ref().is_some_and(|own| !own.epochs.contains_key(&last.epoch()));
+        let is_missing = !self.state.lineage.epochs.contains_key(&last.epoch());
         if is_missing && last != Zxid::ZERO {
             self.request_notification(leader, cx);
         }

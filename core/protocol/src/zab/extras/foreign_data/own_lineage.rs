@@ -9,18 +9,7 @@ use bytes::Bytes;
 impl PeerState {
     /// Sets the lineage at the start: what the data shows, and what was stored if that is about the same data. `seed`
     /// gives a new disk its id.
-    pub(in crate::zab) fn recover_lineage(
-        &mut self,
-        stored: Option<Lineage>,
-        seed: u64,
-        state_machine: &dyn StateMachine,
-    ) {
-        let mut stored = match stored {
-            Some(stored) => stored,
-            None if self.edition.has_one_set_of_rules() => Lineage::default(),
-            None => return,
-        };
-
+    pub(in crate::zab) fn recover_lineage(&mut self, mut stored: Lineage, seed: u64, state_machine: &dyn StateMachine) {
         // The lineage is stored late. Suppose that a reconfiguration has added voters, and this server crashed before the
         // lineage said so. It must not claim that it was alone.
         if stored.led_alone.is_some_and(|epoch| self.has_other_voters_since(epoch, state_machine)) {
@@ -33,9 +22,7 @@ impl PeerState {
             own.learn_from(&stored);
             // Suppose that all other disks were emptied, and have elected a leader. Only these commits show that its
             // state must not replace the damaged files.
-            if self.edition.records_identity() {
-                own.before_loss = stored.position_before_loss();
-            }
+            own.before_loss = stored.position_before_loss();
             own.identity = stored.identity;
         } else if self.has_complete_history() {
             self.take_over_stored(&mut own, stored);
@@ -46,11 +33,11 @@ impl PeerState {
         }
 
         let me = self.config.id;
-        if self.edition.records_identity() && own.identity.own.is_none_or(|(server, _)| server != me) {
+        if own.identity.own.is_none_or(|(server, _)| server != me) {
             own.identity.own = Some((me, DiskId::draw(seed)));
             self.lineage_version += 1;
         }
-        self.lineage = Some(own);
+        self.lineage = own;
     }
 
     /// Notes where a former member stands if it is started alone. An earlier note ends with the next promise.
@@ -115,12 +102,12 @@ impl PeerState {
     }
 
     /// The lineage with the present end of the history.
-    pub(in crate::zab) fn present_lineage(&self) -> Option<Lineage> {
-        let mut lineage = self.lineage.clone()?;
+    pub(in crate::zab) fn present_lineage(&self) -> Lineage {
+        let mut lineage = self.lineage.clone();
         lineage.current = self.has_complete_history().then_some(self.current);
         lineage.led_alone = lineage.led_alone.filter(|epoch| *epoch == self.accepted);
         lineage.last = self.known_end();
-        Some(lineage)
+        lineage
     }
 
     /// The last transaction that this disk is known to have had, readable or not.
@@ -133,10 +120,8 @@ impl PeerState {
 
     /// Makes a change that the driver should store soon.
     pub(in crate::zab) fn change_lineage(&mut self, change: impl FnOnce(&mut Lineage)) {
-        if let Some(lineage) = &mut self.lineage {
-            change(lineage);
-            self.lineage_version += 1;
-        }
+        change(&mut self.lineage);
+        self.lineage_version += 1;
     }
 
     /// The first transaction of an epoch is about to be appended.
@@ -154,7 +139,7 @@ impl PeerState {
 
     /// An established leader has committed everything up to `zxid`.
     pub(in crate::zab) fn record_commit(&mut self, zxid: Zxid, state_machine: &dyn StateMachine) {
-        let Some(lineage) = &mut self.lineage else { return };
+        let lineage = &mut self.lineage;
         let before = lineage.committed;
         if zxid <= before {
             return;
@@ -168,7 +153,7 @@ impl PeerState {
         // After a crash the tree is that of the last snapshot, which may be empty. Then only these znodes can be compared
         // with a server that has nothing but a snapshot. They seldom change, so look each time the counter doubles.
         let has_doubled = before.counter().leading_zeros() != zxid.counter().leading_zeros();
-        if has_doubled && self.edition.records_identity() {
+        if has_doubled {
             lineage.oldest = state_machine.oldest_znodes();
         }
     }
@@ -182,7 +167,7 @@ impl PeerState {
         // With reconfiguration, the versions of the members show whether a former member may go on alone.
         if !self.config.reconfig.is_enabled() {
             self.change_lineage(|lineage| lineage.led_alone = Some(epoch));
-        } else if self.edition.records_identity() && !self.was_replicated() {
+        } else if !self.was_replicated() {
             self.change_lineage(|lineage| {
                 lineage.led_alone = Some(epoch);
                 for earlier in lineage.epochs.values_mut() {
@@ -208,14 +193,13 @@ impl PeerState {
     }
 
     fn was_replicated(&self) -> bool {
-        self.lineage.as_ref().is_some_and(|lineage| lineage.identity.was_replicated)
+        self.lineage.identity.was_replicated
     }
 
     /// This server takes part in the epoch of another leader, or of several voters. It is not the only voter any more.
     pub(in crate::zab) fn record_other_voters(&mut self) {
-        let is_news =
-            |own: &Lineage| own.led_alone.is_some() || own.identity.departure.is_some() || !own.identity.was_replicated;
-        if self.edition.records_identity() && self.lineage.as_ref().is_some_and(is_news) {
+        let own = &self.lineage;
+        if own.led_alone.is_some() || own.identity.departure.is_some() || !own.identity.was_replicated {
             self.change_lineage(|lineage| {
                 lineage.led_alone = None;
                 lineage.identity.departure = None;
@@ -226,11 +210,11 @@ impl PeerState {
 
     /// Remembers the disk of a member.
     pub(in crate::zab) fn record_disk_of(&mut self, server: ServerId) {
-        if !self.edition.records_identity() || self.members.member(server).is_none() || self.is_foreign(server) {
+        if self.members.member(server).is_none() || self.is_foreign(server) {
             return;
         }
         let Some(info) = self.peers.get(&server) else { return };
-        let Some(own) = &mut self.lineage else { return };
+        let own = &mut self.lineage;
 
         // Suppose that the member comes back empty. Its earlier disk may have acknowledged something, so that one must
         // stay on record until the new one has data.
@@ -254,7 +238,7 @@ impl PeerState {
     /// Whether the state of `leader` at `zxid` certainly contains this server's whole history.
     pub(in crate::zab) fn is_only_behind(&self, leader: ServerId, zxid: Zxid) -> bool {
         let Some(theirs) = self.shared_lineage_of(leader) else { return false };
-        let Some(own) = self.present_lineage() else { return false };
+        let own = self.present_lineage();
         own.last <= zxid && !is_of_restore(zxid) && theirs.continues(&own)
     }
 
@@ -269,7 +253,7 @@ impl PeerState {
     pub(in crate::zab) fn record_shared_history(&mut self, leader: ServerId, zxid: Zxid) {
         self.shared_before = None;
         let Some(theirs) = self.shared_lineage_of(leader) else { return };
-        let Some(own) = self.present_lineage() else { return };
+        let own = self.present_lineage();
         let Some(shared) = theirs.has_commits_of(own) else { return };
 
         if shared <= zxid && !is_of_restore(zxid) {
@@ -289,9 +273,7 @@ impl PeerState {
         if !is_shared {
             self.change_lineage(Lineage::forget_history);
         }
-        if self.edition.records_identity() {
-            self.learn_lineage_of(leader);
-        }
+        self.learn_lineage_of(leader);
         self.change_lineage(|lineage| {
             lineage.learn_restore_from(&theirs);
             lineage.truncate(last);
@@ -315,9 +297,8 @@ fn is_of_restore(zxid: Zxid) -> bool {
 }
 
 impl Peer {
-    /// What to pass to [`crate::server::Server::start_with_lineage`] at the next start. `None` only in an earlier
-    /// [edition](crate::edition).
-    pub fn lineage(&self) -> Option<Lineage> {
+    /// What to pass to [`crate::server::Server::start_with_lineage`] at the next start.
+    pub fn lineage(&self) -> Lineage {
         self.state.present_lineage()
     }
 

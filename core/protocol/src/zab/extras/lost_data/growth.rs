@@ -71,7 +71,7 @@ impl PeerState {
 impl Peer {
     /// Whether this server would be elected if all other voters were empty.
     pub fn can_lead_empty_servers(&self) -> bool {
-        self.lineage().is_some_and(|lineage| lineage.ends_alone())
+        self.lineage().ends_alone()
     }
 
     /// Gives a new server a vote for the only copy of the data, or takes it away if there is more data after all.

@@ -69,12 +69,10 @@ impl PeerState {
 
         // An epoch without transactions is no history: the founders of a new ensemble have one before all have started.
         // But if the sender has known this server with another disk, that disk may have had what the sender lacks.
-        if self.edition.records_identity()
-            && let Some(own) = &self.lineage
-            && let Some(PeerInfo { lineage: theirs, .. }) = self.peers.get(&from)
+        if let Some(PeerInfo { lineage: theirs, .. }) = self.peers.get(&from)
             && theirs.identity.own.is_some()
         {
-            let was_member = epoch > Epoch(0) && theirs.identity.knew_earlier_disk_of(&own.identity);
+            let was_member = epoch > Epoch(0) && theirs.identity.knew_earlier_disk_of(&self.lineage.identity);
             return was_member || theirs.last > Zxid::ZERO;
         }
 
@@ -113,9 +111,7 @@ impl PeerState {
     pub(in crate::zab) fn mark_intact(&mut self, fx: &mut Effects) {
         self.only_copy = None;
         self.lost_history = None;
-        if let Some(lineage) = &mut self.lineage {
-            lineage.before_loss = None;
-        }
+        self.lineage.before_loss = None;
         let was = self.integrity;
         self.integrity = DiskIntegrity::Intact;
 

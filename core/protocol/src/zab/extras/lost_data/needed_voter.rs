@@ -51,7 +51,7 @@ impl PeerState {
     /// The history continues under the present members.
     pub(in crate::zab) fn record_voters(&mut self) {
         // With an odd number of equal voters, those with data are a quorum whenever those without are none.
-        let is_useful = self.edition.records_identity() && self.members.in_force().any(can_tie);
+        let is_useful = self.members.in_force().any(can_tie);
         let is_certain = self.voters_with_other_lists().next().is_none();
 
         if is_useful && is_certain {
@@ -77,14 +77,14 @@ impl PeerState {
     }
 
     fn set_voters(&mut self, voters: Option<(Epoch, VotersDigest)>) {
-        if self.lineage.as_ref().is_some_and(|lineage| lineage.identity.voters != voters) {
+        if self.lineage.identity.voters != voters {
             self.change_lineage(|lineage| lineage.identity.voters = voters);
         }
     }
 
     /// At the start: the lineage is stored late, so it may have missed a reconfiguration.
     pub(in crate::zab) fn recover_voters(&mut self) {
-        let recorded = self.lineage.as_ref().and_then(|own| own.identity.voters);
+        let recorded = self.lineage.identity.voters;
         let is_outdated =
             self.has_open_change() && recorded != Some((self.current, VotersDigest::in_force(&self.members)));
         if is_outdated || self.overruled_members.is_some() {
@@ -99,7 +99,7 @@ impl PeerState {
         }
 
         // If a repair is interrupted, the lineage may be ahead of the epoch file.
-        let recorded = self.lineage.as_ref().and_then(|own| own.identity.voters);
+        let recorded = self.lineage.identity.voters;
         recorded.is_none_or(|(epoch, voters)| epoch < self.current || !self.are_in_force(voters))
     }
 
@@ -111,7 +111,7 @@ impl PeerState {
     /// Gives this server its vote back if it is needed, and enough voters have answered. Returns whether it does.
     fn regain_needed_vote(&mut self, now: Instant) -> bool {
         let DiskIntegrity::Lost { known } = self.integrity else { return false };
-        if !self.edition.records_identity() || !self.is_voter() {
+        if !self.is_voter() {
             return false;
         }
 
@@ -209,8 +209,7 @@ impl PeerState {
 
     /// Whether this server has never had data of that history, and takes the place of nobody who may have more of it.
     fn is_new_to(&self, theirs: &Lineage) -> bool {
-        let Some(own) = &self.lineage else { return false };
-        let is_new = !self.recovering && !theirs.identity.knew_earlier_disk_of(&own.identity);
+        let is_new = !self.recovering && !theirs.identity.knew_earlier_disk_of(&self.lineage.identity);
 
         let keeps_members = theirs.identity.members().all(|member| self.members.member(member).is_some());
         let has_all_commits = theirs.identity.members().any(|member| theirs.was_paired_with(member));

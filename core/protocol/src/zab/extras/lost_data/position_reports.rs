@@ -130,9 +130,8 @@ impl Peer {
         if position == Position::default() || !self.state.members.is_voter(server) {
             return;
         }
-        let Some(own) = &mut self.state.lineage else { return };
 
-        let is_news = own.identity.see(server, disk, position);
+        let is_news = self.state.lineage.identity.see(server, disk, position);
         if is_news && let Some(reports) = &mut self.reports {
             reports.has_unstored = true;
         }

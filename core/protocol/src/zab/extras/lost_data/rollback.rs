@@ -39,7 +39,7 @@ impl PeerState {
     pub(in crate::zab) fn witness_against(&self, server: ServerId) -> Option<ServerId> {
         let (disk, present) = self.disk_and_position_of(server)?;
 
-        if self.lineage.as_ref()?.identity.has_seen_beyond(server, disk, present) {
+        if self.lineage.identity.has_seen_beyond(server, disk, present) {
             return Some(self.config.id);
         }
         for (witness, info) in &self.peers {
@@ -61,7 +61,7 @@ impl PeerState {
         if !self.has_complete_history() {
             return None;
         }
-        let (_, disk) = self.lineage.as_ref()?.identity.own?;
+        let (_, disk) = self.lineage.identity.own?;
         Some((disk, Position { epoch: self.current, zxid: self.history.last() }))
     }
 }

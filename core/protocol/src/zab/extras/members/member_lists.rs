@@ -54,7 +54,7 @@ impl PeerState {
             return false;
         }
         // So is that of an old copy from before the growth, which elects nobody any more.
-        if self.lineage.as_ref().is_some_and(|own| own.identity.has_outgrown(&info.lineage.identity)) {
+        if self.lineage.identity.has_outgrown(&info.lineage.identity) {
             return false;
         }
         voters.iter().any(|voter| !list.is_voter(*voter))
@@ -107,7 +107,7 @@ impl PeerState {
         // Apache's servers with another list may insist on a successor that the rest doesn't know. Then this leader stays
         // for as long as it can commit without its disk.
         let may_insist = |info: &PeerInfo| info.list.is_some() && info.contact.is_none();
-        if self.edition.has_contacts() && self.peers.values().any(may_insist) {
+        if self.peers.values().any(may_insist) {
             return self.is_disk_lagging();
         }
         true

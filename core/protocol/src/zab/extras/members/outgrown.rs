@@ -17,7 +17,7 @@ impl PeerState {
     /// A server that has seen this disk beside other voters, although this one remembers none. That proof also works
     /// without reconfiguration, where lists have no versions.
     pub(in crate::zab) fn witness_of_growth(&self) -> Option<ServerId> {
-        let own = &self.lineage.as_ref()?.identity;
+        let own = &self.lineage.identity;
         if !self.is_only_voter() {
             return None;
         }
@@ -38,7 +38,8 @@ impl Peer {
             return;
         }
         let (from, me) = (received.from, self.state.config.id);
-        let Some((own, info)) = self.state.lineage.as_ref().zip(self.state.peers.get(&from)) else { return };
+        let Some(info) = self.state.peers.get(&from) else { return };
+        let own = &self.state.lineage;
 
         // Another ensemble may list this address by mistake, and a former member that has gone on alone lists only itself.
         let newer = own

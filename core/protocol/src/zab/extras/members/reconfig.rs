@@ -106,8 +106,7 @@ impl PeerState {
 
     /// Whether a configuration in the history is from before the operator's list.
     pub(in crate::zab) fn is_overruled(&self, change: &Ensemble) -> bool {
-        self.edition.records_identity()
-            && self.members.committed.version() == 0
+        self.members.committed.version() == 0
             && Zxid(change.version()).epoch() < self.accepted
             && self.members.last_seen().version() != change.version()
     }
@@ -229,7 +228,7 @@ impl PeerState {
     /// Completes a logged change that leaves only this server, if the old members are no quorum without it. Nobody can
     /// have decided otherwise then, and the removed voter may be gone.
     pub(in crate::zab) fn complete_change_alone(&mut self, cx: &mut StepContext<'_>) {
-        if !self.edition.records_identity() || !self.has_open_change() || !self.has_complete_history() {
+        if !self.has_open_change() || !self.has_complete_history() {
             return;
         }
 
@@ -255,7 +254,7 @@ impl PeerState {
         }
 
         // Even without reconfiguration, the log may have a change from the ensemble that it was copied from.
-        if self.edition.records_identity() && cx.state_machine.membership_held() != Some(committed.text()) {
+        if cx.state_machine.membership_held() != Some(committed.text()) {
             cx.state_machine.members_changed(committed);
         }
     }
@@ -405,7 +404,7 @@ impl PeerState {
         }
 
         // Apache's server follows no future member, so votes for one would only keep the others from winning.
-        if !self.edition.has_contacts() || self.is_mixed() {
+        if self.is_mixed() {
             return false;
         }
 
@@ -434,7 +433,6 @@ impl PeerState {
     pub(in crate::zab) fn removes_follower(&self, zxid: Zxid) -> bool {
         let next = self.members.last_seen();
         self.is_open_change(zxid)
-            && self.edition.records_identity()
             && self.keeps_leader()
             && self.members.committed.voters().any(|voter| next.member(voter).is_none())
     }

@@ -2,7 +2,6 @@
 
 mod upkeep;
 
-use crate::sim::context::Context;
 use crate::sim::net::{ConnKind, Payload};
 use crate::sim::process::{ElectionConn, Processes};
 use crate::sim::rule::Rule;
@@ -16,10 +15,10 @@ use zebu_protocol::wire::notification::Notification;
 
 impl Processes {
     /// Whether the server at `index` accepts notifications of `from` on connection `conn`. It only does on its current
-    /// connection to `from`, except with `FirstVote::Old`, where two connections may be open.
-    pub fn accepts_notification(&self, cx: &Context, index: usize, from: ServerId, conn: u64) -> bool {
+    /// connection to `from`.
+    pub fn accepts_notification(&self, index: usize, from: ServerId, conn: u64) -> bool {
         let current = self[index].election_conns.get(&from).and_then(|election_conn| election_conn.conn);
-        cx.options.first_vote().is_old() || current == Some(conn)
+        current == Some(conn)
     }
 }
 
@@ -29,9 +28,7 @@ impl ServerDriver<'_> {
         if self.cx.options.spec.fidelity == Fidelity::Bytes {
             self.check_notification(&note);
         }
-        if self.has_election_upkeep() {
-            self.apply_keepalive(to);
-        }
+        self.apply_keepalive(to);
 
         let election_conn = self.election_conn(to);
         election_conn.last = Some(note.clone());
@@ -42,9 +39,7 @@ impl ServerDriver<'_> {
         };
 
         self.transmit(conn, Payload::Notification(note.clone()));
-        if self.has_election_upkeep() {
-            self.inquire(to, &note);
-        }
+        self.inquire(to, &note);
     }
 
     /// Encodes and decodes a notification, and checks that it stays the same.
@@ -58,7 +53,7 @@ impl ServerDriver<'_> {
     }
 
     pub(super) fn on_notification(&mut self, from: ServerId, conn: u64, notification: Notification) {
-        if self.processes.accepts_notification(self.cx, self.index, from, conn) {
+        if self.processes.accepts_notification(self.index, from, conn) {
             self.election_conn(from).heard = self.cx.now;
             self.drive(Input::Notification { from, notification });
         }
@@ -87,7 +82,7 @@ impl ServerDriver<'_> {
     fn end_election_dial(&mut self, to: ServerId) {
         let Some(election_conn) = self.process_mut().election_conns.get_mut(&to) else { return };
         election_conn.dialling = false;
-        if election_conn.dials_again && election_conn.conn.is_none() && self.has_election_upkeep() {
+        if election_conn.dials_again && election_conn.conn.is_none() {
             self.dial_election_port(to);
         }
     }
@@ -97,7 +92,7 @@ impl ServerDriver<'_> {
         if !self.process().is_running() {
             return;
         }
-        if self.has_election_upkeep() && self.is_call(peer, conn) {
+        if self.is_call(peer, conn) {
             self.on_call(peer, conn);
             return;
         }
@@ -109,8 +104,6 @@ impl ServerDriver<'_> {
 
         match election_conn.conn {
             None => election_conn.conn = Some(conn),
-            // With `FirstVote::Old` both connections stay open, and later notifications take the first one.
-            Some(_) if self.cx.options.first_vote().is_old() => {}
             // Suppose that both servers have connected at once. Both ends must keep the same connection, so each keeps
             // the one with the higher number.
             Some(previous) if previous > conn => return self.close(conn),
@@ -124,18 +117,16 @@ impl ServerDriver<'_> {
 
     /// Sends what [`FirstVote`] says on a new connection.
     fn send_first_vote(&mut self, peer: ServerId, conn: u64) {
-        let first = self.cx.options.first_vote();
+        let first = self.cx.options.spec.first_vote;
         let election_conn = self.election_conn(peer);
         let old = election_conn.waiting.take().or_else(|| election_conn.last.clone());
 
         if let Some(note) = old
-            && first != FirstVote::Present
+            && first == FirstVote::Both
         {
             self.transmit(conn, Payload::Notification(note));
         }
-        if first != FirstVote::Old {
-            self.drive(Input::ElectionConnected { with: peer });
-        }
+        self.drive(Input::ElectionConnected { with: peer });
     }
 
     /// An election connection could not be made. `is_refused`: the other machine is up, but its server isn't running.
@@ -153,8 +144,6 @@ impl ServerDriver<'_> {
         }
 
         election_conn.conn = None;
-        if self.has_election_upkeep() {
-            self.check_lost_peer(peer);
-        }
+        self.check_lost_peer(peer);
     }
 }

@@ -106,10 +106,4 @@ impl ServerDriver<'_> {
             self.dial_election_port(peer);
         }
     }
-
-    /// Whether the rules of this file apply. They always do in the current edition. In earlier ones they only do in a
-    /// deployment, once its load has begun.
-    pub(super) fn has_election_upkeep(&self) -> bool {
-        self.cx.options.edition.simulates_connections() || self.clients.measurements().is_some()
-    }
 }
