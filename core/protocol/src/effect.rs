@@ -1,6 +1,7 @@
 //! What a server asks its driver to do. Effects are carried out in order, and none has to wait for another: the core
 //! holds back everything that depends on something not yet durable.
 
+use crate::auth::TooMany;
 use crate::config::Membership;
 use crate::error::{Violation, ZkError};
 use crate::id::{ClientConnId, ConnId, Epoch, Lsn, ServerId, SessionId, Zxid};
@@ -172,6 +173,20 @@ pub enum CloseReason {
     SessionEnded(SessionId),
     /// The client's request is not valid.
     BadRequest(String),
+    /// The ensemble is short of disk or memory, and the reserve for small writes is used up.
+    NoReserve,
+    /// The server doesn't have this operation.
+    UnsupportedOperation(String),
+    /// The client has not logged in with one of these schemes.
+    LoginRequired(String),
+    /// Its login with this scheme has failed.
+    LoginFailed(String),
+    /// Its SASL exchange has failed, for this reason.
+    SaslFailed(String),
+    /// Its identities take too many bytes.
+    TooManyIdentities,
+    /// It has asked for an ensemble with another name.
+    WrongEnsemble,
 }
 
 impl fmt::Display for CloseReason {
@@ -184,6 +199,17 @@ impl fmt::Display for CloseReason {
             CloseReason::SessionMoved => f.write_str("the client's session has moved to another connection"),
             CloseReason::SessionEnded(session) => write!(f, "session {session} has expired or was closed"),
             CloseReason::BadRequest(what) => f.write_str(what),
+            CloseReason::NoReserve => {
+                f.write_str("the ensemble is short of disk or memory, and the reserve for small writes is used up")
+            }
+            CloseReason::UnsupportedOperation(op) => write!(f, "operation {op} is not supported"),
+            CloseReason::LoginRequired(schemes) => write!(f, "authentication by {schemes} is required"),
+            CloseReason::LoginFailed(scheme) => write!(f, "authentication with scheme {scheme:?} failed"),
+            CloseReason::SaslFailed(why) => write!(f, "SASL: {why}"),
+            CloseReason::TooManyIdentities => TooMany.fmt(f),
+            CloseReason::WrongEnsemble => {
+                f.write_str("the client asked for an ensemble name that is not in ensembleAuthName")
+            }
         }
     }
 }

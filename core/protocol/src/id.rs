@@ -81,7 +81,7 @@ pub struct SessionId(pub i64);
 impl SessionId {
     /// No session. A handshake has this id to ask for a new session, and a transaction has it if it belongs to no
     /// session.
-    pub(crate) const NONE: SessionId = SessionId(0);
+    pub const NONE: SessionId = SessionId(0);
 }
 
 /// The number of a storage effect ("log sequence number"). Each [`crate::effect::Record`] gets the next number. Numbers

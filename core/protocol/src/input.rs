@@ -163,27 +163,24 @@ pub enum Submission {
         /// What to read.
         read: Box<SubmittedRead>,
     },
-}
-
-impl Submission {
     /// Takes the place of a write that the driver refuses. It is answered in its turn with
     /// [`ZkError::BadArguments`](crate::error::ZkError::BadArguments), and nothing is logged. A driver that calls
     /// [`Server::set_room`](crate::server::Server::set_room) doesn't need it.
-    pub fn refused(session: SessionId, xid: i32) -> Submission {
-        // A new variant would break programs that match on this enum. So a refused write is encoded as a write with the
-        // opcode of a ping, which no connection submits.
-        Submission::Write { session, xid, op: OpCode::Ping, body: Bytes::new(), auth: Vec::new() }
-    }
+    Refused {
+        /// Its session.
+        session: SessionId,
+        /// The client's number of the request.
+        xid: i32,
+    },
+    /// Asks for a transaction that changes nothing, but has a new zxid, so that an idle server can make another
+    /// snapshot. It belongs to no connection, and gets no reply.
+    Filler,
+}
 
+impl Submission {
     /// A sync that the driver asks for itself, without a session.
     pub fn own_sync(xid: i32) -> Submission {
         Submission::Sync { session: SessionId::NONE, xid, path: "/".into() }
-    }
-
-    /// Asks for a filler: a transaction that changes nothing, but has a new zxid, so that an idle server can make
-    /// another snapshot. It belongs to no connection, and gets no reply.
-    pub fn filler() -> Submission {
-        Submission::refused(SessionId::NONE, 0)
     }
 }
 

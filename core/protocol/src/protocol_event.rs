@@ -90,13 +90,14 @@ pub enum StandDown {
     /// A reconfiguration changed this server's role or its leader.
     Reconfigured,
     // The digests of event logs hash a variant by its position, so add new variants at the end.
-    /// This server can store nothing more: its disk has written nothing for `syncLimit`, although transactions wait for
-    /// it, or it has [stepped aside](crate::zab::Peer::stepped_aside) for a lack of disk or memory.
+    /// This server's disk has written nothing for `syncLimit`, although transactions wait for it.
     DiskHangs,
     /// The elected server says that it doesn't lead.
     NotLeading,
     /// This server was elected, but the voters follow another leader.
     OtherLeader,
+    /// This server [steps aside](crate::zab::Peer::stepped_aside) for a lack of disk or memory.
+    NoRoom,
 }
 
 /// An event of the protocol at one server.
@@ -297,7 +298,7 @@ impl StandDown {
         match self {
             StandDown::NoQuorumInTime => "no quorum in time",
             StandDown::LostQuorum => "too few followers respond",
-            StandDown::DiskHangs => "the disk hangs, or there is no room for more data",
+            StandDown::DiskHangs | StandDown::NoRoom => "the disk hangs, or there is no room for more data",
             StandDown::LeaderSilent => "the leader does not respond",
             StandDown::LeaderGone => "the leader closed the connection",
             StandDown::LeaderUnreachable => "can't connect to the leader",

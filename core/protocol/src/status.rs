@@ -26,10 +26,12 @@ pub enum Deadline {
     Redial,
     /// A session may expire.
     Session,
-    /// Look for containers and TTL nodes to remove, or go on counting the subtree of a new quota.
+    /// Look for containers and TTL nodes to remove.
     Containers,
     /// Start read-only service, because no leader was found.
     ReadOnly,
+    /// Go on counting the subtree of a new quota.
+    QuotaCount,
 }
 
 /// What a running timer is for, as shown in the lab.

@@ -120,7 +120,7 @@ enums! {
     StandDown {
         0 NoQuorumInTime, 1 LostQuorum, 2 LeaderSilent, 3 LeaderGone, 4 LeaderUnreachable, 5 LeaderViolation,
         6 StaleLeader, 7 CannotTruncate, 8 CounterUsedUp, 9 LeaderNotEstablished, 10 Reconfigured, 11 DiskHangs,
-        12 NotLeading, 13 OtherLeader,
+        12 NotLeading, 13 OtherLeader, 14 NoRoom,
     }
     Role { 0 Looking, 1 Following, 2 Leading, 3 Observing }
     PhaseName { 0 Election, 1 Discovery, 2 Synchronization, 3 Broadcast }

@@ -1,5 +1,6 @@
 //! The digest that shows whether a replay does what the real server did.
 
+use crate::stored_form;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use zebu_protocol::effect::Effect;
@@ -15,13 +16,16 @@ impl Digest {
     // The owner thread calls this, so it is compiled with the server's optimisation.
     #[inline]
     pub fn add_effects(&mut self, effects: &[Effect]) {
-        effects.iter().for_each(|effect| self.add(effect));
+        for effect in effects {
+            self.add(&stored_form::of_effect(effect));
+        }
     }
 
     /// Adds a summary of the state. The time for this doesn't depend on the size of the tree.
     pub fn add_state<R: ReadStore>(&mut self, server: &Server<R>) {
         let (peer, state) = (server.peer(), server.peer().state());
-        let role = (peer.server_state(), peer.phase(), peer.round(), peer.vote(), server.next_deadline());
+        let deadline = server.next_deadline().map(|(at, why)| (at, stored_form::of_deadline(why)));
+        let role = (peer.server_state(), peer.phase(), peer.round(), peer.vote(), deadline);
         let log = (state.accepted, state.current, state.history.last(), state.history.committed());
         let tree = server.store().read(|read| (read.tree.digest(), read.tree.len(), read.tree.sessions().len()));
         self.add(&(role, log, tree));

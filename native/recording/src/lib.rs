@@ -7,6 +7,7 @@ pub mod digest;
 mod error;
 pub mod format;
 mod reader;
+mod stored_form;
 
 pub use error::ReadError;
 pub use reader::Reader;

@@ -2,8 +2,10 @@
 
 use crate::error::ReadError;
 use crate::format::{Entry, Head, MAGIC, VERSION};
+use crate::stored_form;
 use serde::de::IgnoredAny;
 use snap::read::FrameDecoder;
+use std::borrow::Cow;
 use std::io::{BufRead as _, BufReader, Read};
 use zebu_protocol::server::{Server, Unshared};
 
@@ -57,7 +59,13 @@ impl<'a> Reader<'a> {
 
     /// Reads the next entry; `None` at the end of the file.
     pub fn entry(&mut self) -> Result<Option<Entry<'static>>, ReadError> {
-        if self.values.fill_buf()?.is_empty() { Ok(None) } else { self.value().map(Some) }
+        if self.values.fill_buf()?.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some(match self.value()? {
+            Entry::Input(input) => Entry::Input(Cow::Owned(stored_form::read_input(input.into_owned()))),
+            other => other,
+        }))
     }
 
     fn value<T: serde::de::DeserializeOwned>(&mut self) -> Result<T, ReadError> {

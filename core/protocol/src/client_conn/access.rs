@@ -11,7 +11,6 @@ use crate::wire::client::{Outcome, ReplyHeader, Request, Response, reply_frame};
 use crate::wire::frame::put_frame;
 use crate::wire::op::OpCode;
 use crate::wire::record::Id;
-use alloc::format;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 use bytes::{Bytes, BytesMut};
@@ -20,8 +19,8 @@ impl ClientConn {
     /// Adds identities that the client has proved, each only once. The driver calls this for a certificate, and the
     /// connection itself for auth packets. If they exceed [`auth::MAX_IDS`] bytes, the connection is closed.
     pub fn identify(&mut self, ids: Vec<Id>, out: &mut Vec<ClientConnEffect>) {
-        if let Err(too_many) = self.keep(ids, out) {
-            self.close(CloseReason::BadRequest(too_many.to_string()), out);
+        if let Err(TooMany) = self.keep(ids, out) {
+            self.close(CloseReason::TooManyIdentities, out);
         }
     }
 
@@ -43,7 +42,7 @@ impl ClientConn {
     pub(super) fn reject_unauthenticated(&mut self, xid: i32, out: &mut Vec<ClientConnEffect>) {
         out.push(reply(xid, Err(ZkError::SessionClosedRequireAuth)));
         let wanted = self.rules.enforced.iter().map(|scheme| scheme.as_str()).collect::<Vec<_>>().join(" or ");
-        self.close(CloseReason::BadRequest(format!("authentication by {wanted} is required")), out);
+        self.close(CloseReason::LoginRequired(wanted), out);
     }
 
     /// Processes an auth packet. Closes the connection if it is not valid.
@@ -61,21 +60,20 @@ impl ClientConn {
                 out.push(reply(xid, Ok(Response::Empty)));
             } else {
                 // Without a response the client tries its next server. After an error it would give up.
-                let why = "the client asked for an ensemble name that is not in ensembleAuthName";
-                self.close(CloseReason::BadRequest(why.into()), out);
+                self.close(CloseReason::WrongEnsemble, out);
             }
             return;
         }
 
         let kept = match auth::authenticate_with(&self.rules, self.digest_hash, &scheme, auth.as_deref(), &self.auth) {
-            Some(ids) => self.keep(ids, out).map_err(|too_many| too_many.to_string()),
-            None => Err(format!("authentication with scheme {scheme:?} failed")),
+            Some(ids) => self.keep(ids, out).map_err(|TooMany| CloseReason::TooManyIdentities),
+            None => Err(CloseReason::LoginFailed(scheme)),
         };
         match kept {
             Ok(()) => out.push(reply(xid, Ok(Response::Empty))),
             Err(why) => {
                 out.push(reply(xid, Err(ZkError::AuthFailed)));
-                self.close(CloseReason::BadRequest(why), out);
+                self.close(why, out);
             }
         }
     }
@@ -94,9 +92,9 @@ impl ClientConn {
         match exchange.respond(users, &token) {
             Ok(Reply { token, user }) => {
                 let proved = user.map(|user| auth::sasl::identities(&self.rules, &user));
-                if let Err(too_many) = self.keep(proved.unwrap_or_default(), out) {
+                if let Err(TooMany) = self.keep(proved.unwrap_or_default(), out) {
                     out.push(ClientConnEffect::Write(failed_sasl_frame(xid, ZkError::AuthFailed)));
-                    return self.close(CloseReason::BadRequest(too_many.to_string()), out);
+                    return self.close(CloseReason::TooManyIdentities, out);
                 }
                 out.push(token_reply(xid, Some(token)));
             }
@@ -105,7 +103,7 @@ impl ClientConn {
                 let required = self.rules.requires_sasl();
                 let error = if required { ZkError::SessionClosedRequireAuth } else { ZkError::AuthFailed };
                 out.push(ClientConnEffect::Write(failed_sasl_frame(xid, error)));
-                self.close(CloseReason::BadRequest(format!("SASL: {failure}")), out);
+                self.close(CloseReason::SaslFailed(failure.to_string()), out);
             }
         }
     }
@@ -202,7 +200,7 @@ mod tests {
         let mut out = Vec::new();
         let packet = |user: char| Request::Auth {
             scheme: "digest".into(),
-            auth: Some(format!("{}:p", user.to_string().repeat(auth::MAX_IDS / 2)).into()),
+            auth: Some(alloc::format!("{}:p", user.to_string().repeat(auth::MAX_IDS / 2)).into()),
         };
         conn.on_frame(frame(-4, &packet('u')), &mut out);
         assert!(!conn.is_closed());
@@ -210,7 +208,7 @@ mod tests {
         conn.on_frame(frame(-4, &packet('v')), &mut out);
         let refused = written(-4, 0, ZkError::AuthFailed);
         assert!(
-            matches!(&out[..], [write, ClientConnEffect::Close(CloseReason::BadRequest(_))] if *write == refused),
+            matches!(&out[..], [write, ClientConnEffect::Close(CloseReason::TooManyIdentities)] if *write == refused),
             "{out:?}"
         );
         assert_eq!(conn.auth().len(), 2);

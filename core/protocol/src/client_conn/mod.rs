@@ -351,7 +351,7 @@ impl ClientConn {
 
     /// Answers an unsupported operation in its turn, and then closes the connection.
     fn refuse_op(&mut self, xid: i32, op: String, out: &mut Vec<ClientConnEffect>) {
-        let why = CloseReason::BadRequest(format!("operation {op} is not supported"));
+        let why = CloseReason::UnsupportedOperation(op);
         self.queue.push_back(Pending::Refused { xid, error: ZkError::Unimplemented, close: Some(why) });
         self.process_queue(out);
     }

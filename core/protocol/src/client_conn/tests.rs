@@ -120,7 +120,7 @@ fn an_invalid_handshake_closes_and_invalid_requests_are_answered() {
             ClientConnEffect::Write(reply_frame(3, Zxid(-1), &Err(ZkError::Unimplemented))),
         ]
     );
-    assert!(matches!(out.get(3), Some(ClientConnEffect::Close(CloseReason::BadRequest(_)))));
+    assert!(matches!(out.get(3), Some(ClientConnEffect::Close(CloseReason::UnsupportedOperation(_)))));
 }
 
 #[test]
@@ -182,7 +182,7 @@ fn forbidden_operations_are_rejected() {
         conn.on_frame(asked.freeze(), &mut out);
         assert_eq!(out.first(), Some(&ClientConnEffect::Write(reply_frame(5, Zxid(zxid), &Err(error)))), "{op}");
         assert_eq!(
-            matches!(out.get(1), Some(ClientConnEffect::Close(CloseReason::BadRequest(_)))),
+            matches!(out.get(1), Some(ClientConnEffect::Close(CloseReason::UnsupportedOperation(_)))),
             closes,
             "{op}: {out:?}"
         );

@@ -289,10 +289,9 @@ impl<R: ReadStore> Server<R> {
         if self.halted {
             return None;
         }
-        // The subtree of a new quota is counted in parts, one at each tick, so the next tick is due at once. A new
-        // variant of `Deadline` would break programs that match on it, so `Containers` stands for this work too.
+        // The subtree of a new quota is counted in parts, one at each tick, so the next tick is due at once.
         if self.is_counting_quota() {
-            return Some((self.last_step, Deadline::Containers));
+            return Some((self.last_step, Deadline::QuotaCount));
         }
 
         match (self.peer.next_deadline(), self.service.next_deadline(&self.peer)) {

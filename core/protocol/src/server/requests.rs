@@ -19,10 +19,6 @@ use crate::wire::peer::{Forwarded, PeerMsg};
 use alloc::vec::Vec;
 use bytes::BytesMut;
 
-/// Why the connection is closed after `Verdict::TryLater`. It is a text for `CloseReason::BadRequest`, because a new
-/// variant of that enum would break programs that match on it.
-const NO_RESERVE: &str = "the ensemble is short of disk or memory, and the reserve for small writes is used up";
-
 impl Service {
     pub(super) fn on_submission<R: ReadStore>(
         &mut self,
@@ -37,9 +33,10 @@ impl Service {
             }
             _ if self.serving.is_none() => close(cx.fx, conn, CloseReason::NotServing),
             Submission::Connect(request) => self.on_connect(cx, conn, request),
-            // This is how `Submission::filler` is encoded.
-            Submission::Write { session: SessionId::NONE, op: OpCode::Ping, .. } => self.request_filler(cx),
-            Submission::Write { session, .. } | Submission::Read { session, .. }
+            Submission::Filler => self.request_filler(cx),
+            Submission::Write { session, .. }
+            | Submission::Read { session, .. }
+            | Submission::Refused { session, .. }
                 if self.connections.get(&session) != Some(&conn) =>
             {
                 close(cx.fx, conn, CloseReason::SessionMoved);
@@ -49,6 +46,9 @@ impl Service {
             }
             Submission::Read { session, xid, read } => {
                 self.wait(cx.store, session, Waiting { read: Some(read), ..Waiting::write(conn, xid) }, cx.fx);
+            }
+            Submission::Refused { session, xid } => {
+                self.wait(cx.store, session, Waiting::with_reply(conn, xid, Err(ZkError::BadArguments)), cx.fx);
             }
             Submission::Sync { xid, .. } if self.is_read_only() => {
                 self.reject_at_once(conn, xid, ZkError::NotReadOnly, cx.fx);
@@ -60,11 +60,6 @@ impl Service {
     /// Passes a write to the leader, unless this server can answer it.
     fn on_write<R: ReadStore>(&mut self, cx: &mut Context<'_, R>, write: ClientWrite) {
         let ClientWrite { conn, session, xid, op, .. } = write;
-        // The driver has refused this write: `Submission::refused` encodes that as a ping.
-        if op == OpCode::Ping {
-            self.reject_in_turn(cx, &write, ZkError::BadArguments);
-            return;
-        }
         if let Some(error) = self.eager_refusal(cx.store, &write) {
             self.reject_at_once(conn, xid, error, cx.fx);
             return;
@@ -80,7 +75,7 @@ impl Service {
             Verdict::TryLater => {
                 // Forget the connection now, so that its later requests are not carried out without this one.
                 self.forget_conn(conn);
-                close(cx.fx, conn, CloseReason::BadRequest(NO_RESERVE.into()));
+                close(cx.fx, conn, CloseReason::NoReserve);
                 return;
             }
         }

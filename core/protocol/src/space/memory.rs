@@ -10,7 +10,7 @@
 //!
 //! All sizes are in bytes.
 
-use super::shortage::Restriction;
+use crate::wire::shortage::Restriction;
 
 /// The share of the limit, in percent, at which the data stops growing.
 const MARK_PERCENT: u64 = 80;

@@ -14,17 +14,12 @@ mod cleanup;
 mod disk;
 mod memory;
 mod planner;
-mod shortage;
 
+pub use crate::wire::shortage::{Resource, Restriction, Shortage};
 #[doc(hidden)]
 pub use disk::{Disk, MIN_RESERVE, Outlook, SnapshotAdvice};
 #[doc(hidden)]
 pub use planner::{Measurement, Plan, Planner};
-// The lab needs a text for each resource, so this enum is not `#[non_exhaustive]`. It is hidden from the documentation,
-// because a new variant of a documented enum would be a breaking change.
-#[doc(hidden)]
-pub use shortage::Resource;
-pub use shortage::{Restriction, Shortage};
 
 use crate::tree::Tree;
 use serde::{Deserialize, Serialize};

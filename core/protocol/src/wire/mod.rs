@@ -7,5 +7,6 @@ pub mod notification;
 pub mod op;
 pub mod peer;
 pub mod record;
+pub(crate) mod shortage;
 pub mod snapshot_body;
 pub mod txn;

@@ -6,6 +6,7 @@ use crate::wire::frame::put_frame;
 use crate::wire::jute::{BOOL_SIZE, DecodeError, Fault, INT_SIZE, LONG_SIZE, MAX_FIELD, NULL, Put, Reader};
 use crate::wire::op::OpCode;
 use crate::wire::record::Id;
+use crate::wire::shortage::Shortage;
 use crate::wire::snapshot_body::BodyScanner;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -54,9 +55,7 @@ impl Forwarded {
     }
 }
 
-/// The type of Zebu's own packet for a [`Shortage`](crate::space::Shortage): the bytes "ZBS" and 1. A new variant of
-/// [`PeerMsg`] would break programs that match on it, so the packet is a [`PeerMsg::Unknown`]. Only Zebu servers get
-/// it.
+/// The type of [`PeerMsg::Shortage`]: the bytes "ZBS" and 1.
 pub const SHORTAGE: i32 = 0x5a42_5301;
 
 /// A packet on the quorum port. Each variant gives the packet's type on the wire, and its direction. Fields named
@@ -110,6 +109,9 @@ pub enum PeerMsg {
     InformAndActivate { zxid: Zxid, designated: ServerId, txn: Bytes },
     /// Any other type. It is ignored.
     Unknown { kind: i32, zxid: Zxid },
+    /// [`SHORTAGE`], in both directions: a server is short of disk or memory, or with `None` not any more. Only Zebu's
+    /// servers get it.
+    Shortage(Option<Shortage>),
 }
 
 impl PeerMsg {
@@ -136,7 +138,7 @@ impl PeerMsg {
             PeerMsg::Sync => "SYNC",
             PeerMsg::CommitAndActivate { .. } => "COMMITANDACTIVATE",
             PeerMsg::InformAndActivate { .. } => "INFORMANDACTIVATE",
-            PeerMsg::Unknown { kind: SHORTAGE, .. } => "SHORTAGE",
+            PeerMsg::Shortage(_) => "SHORTAGE",
             PeerMsg::Unknown { .. } => "UNKNOWN",
         }
     }
@@ -163,6 +165,7 @@ impl PeerMsg {
             | PeerMsg::Revalidate { .. }
             | PeerMsg::Revalidated { .. }
             | PeerMsg::Sync
+            | PeerMsg::Shortage(_)
             | PeerMsg::Unknown { .. } => None,
         }
     }
@@ -348,6 +351,7 @@ impl PeerMsg {
                 data.put_slice(txn);
                 put_packet(out, kind::INFORMANDACTIVATE, *zxid, Some(&data));
             }
+            PeerMsg::Shortage(shortage) => put_packet(out, SHORTAGE, Shortage::encode(*shortage), None),
             PeerMsg::Unknown { kind, zxid } => put_packet(out, *kind, *zxid, None),
         }
     }
@@ -594,6 +598,7 @@ impl PacketDecoder {
                 }
             }
             kind::SYNC => PeerMsg::Sync,
+            SHORTAGE => PeerMsg::Shortage(Shortage::decode(zxid)),
             kind => PeerMsg::Unknown { kind, zxid },
         })
     }

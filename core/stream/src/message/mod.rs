@@ -16,7 +16,7 @@ use zebu_protocol::id::{Epoch, ServerId, SessionId, Zxid};
 use zebu_protocol::wire::client::{Request, WatcherEvent};
 use zebu_protocol::wire::notification::Notification;
 use zebu_protocol::wire::op::OpCode;
-use zebu_protocol::wire::peer::{Forwarded, PeerMsg, SHORTAGE};
+use zebu_protocol::wire::peer::{Forwarded, PeerMsg};
 
 pub use kind::MessageKind;
 pub use reported::reported_watch_event;
@@ -157,7 +157,7 @@ impl Message {
                 Message::reply(Kind::Revalidate, Subject::SessionState { session: *session, is_valid: *valid })
             }
             PeerMsg::Sync => Message::reply(Kind::Sync, Subject::Nothing),
-            PeerMsg::Unknown { kind: SHORTAGE, .. } => Message::new(Kind::Shortage, Subject::Nothing),
+            PeerMsg::Shortage(_) => Message::new(Kind::Shortage, Subject::Nothing),
             PeerMsg::Unknown { .. } => Message::new(Kind::Unknown, Subject::Nothing),
         };
 

@@ -47,8 +47,10 @@ impl WriteAudit {
                 let write = SubmittedWrite { session: *session, users: users(auth), op: *op, body: body.clone() };
                 self.pending.push_back((*xid, Some(write)));
             }
-            Submission::Sync { xid, .. } | Submission::Read { xid, .. } => self.pending.push_back((*xid, None)),
-            Submission::Connect(_) | Submission::Gone => {}
+            Submission::Sync { xid, .. } | Submission::Read { xid, .. } | Submission::Refused { xid, .. } => {
+                self.pending.push_back((*xid, None))
+            }
+            Submission::Connect(_) | Submission::Gone | Submission::Filler => {}
         }
     }
 

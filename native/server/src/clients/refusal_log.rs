@@ -24,22 +24,6 @@ enum Level {
     Warn,
 }
 
-/// Finds the reason by the beginning of the text in the core's `CloseReason::BadRequest`. `CloseReason` is a public
-/// type, so it can't get a variant for each reason.
-pub fn reason_of_bad_request(text: &str) -> Reason {
-    const BEGINNINGS: [(&str, Reason); 7] = [
-        ("the ensemble is short of ", Reason::NoReserve),
-        ("operation ", Reason::UnsupportedOperation),
-        ("authentication by ", Reason::LoginRequired),
-        ("authentication with ", Reason::LoginFailed),
-        ("SASL: ", Reason::SaslFailed),
-        ("the client's identities ", Reason::TooManyIdentities),
-        ("the client asked for an ensemble ", Reason::WrongEnsemble),
-    ];
-    let known = BEGINNINGS.iter().find(|(beginning, _)| text.starts_with(beginning));
-    known.map_or(Reason::InvalidRequest, |(_, reason)| *reason)
-}
-
 fn remedy(reason: Reason) -> (Level, &'static str) {
     use Level::{Info, Warn};
     match reason {

@@ -123,9 +123,8 @@ impl IncidentLog {
             }
         }
 
-        // A server that steps aside for a lack of disk or memory also reports `DiskHangs`, since the core has no
-        // separate reason for that. The reason is dropped, so that older versions of the lab don't show a hung disk.
-        if why == Some(StandDown::DiskHangs) && server.peer().stepped_aside().is_some() {
+        // `check_standing` makes an entry of its own for that.
+        if why == Some(StandDown::NoRoom) {
             why = None;
         }
 

@@ -123,6 +123,7 @@ fn stop_key(why: StandDown) -> Key {
         StandDown::LeaderSilent => Key::IncidentSawLeaderSilent,
         StandDown::LostQuorum | StandDown::NoQuorumInTime => Key::IncidentSawLostQuorum,
         StandDown::DiskHangs => Key::IncidentSawDiskHangs,
+        StandDown::NoRoom => Key::IncidentSawNoRoom,
         StandDown::Reconfigured => Key::IncidentSawNewRole,
         StandDown::CounterUsedUp => Key::IncidentSawCounter,
         StandDown::LeaderViolation

@@ -481,6 +481,7 @@ pub fn stand_down_key(why: StandDown) -> Key {
         StandDown::NoQuorumInTime => Key::EventDownNoQuorumInTime,
         StandDown::LostQuorum => Key::EventDownLostQuorum,
         StandDown::DiskHangs => Key::EventDownDiskHangs,
+        StandDown::NoRoom => Key::EventDownNoRoom,
         StandDown::LeaderSilent => Key::EventDownLeaderSilent,
         StandDown::LeaderGone => Key::EventDownLeaderGone,
         StandDown::LeaderUnreachable => Key::EventDownLeaderUnreachable,

@@ -41,6 +41,7 @@ fn timer_key(timer: Deadline) -> Key {
         Deadline::Redial => Key::NextRedial,
         Deadline::Session => Key::NextSession,
         Deadline::Containers => Key::NextContainers,
+        Deadline::QuotaCount => Key::NextQuotaCount,
         Deadline::ReadOnly => Key::NextReadOnly,
     }
 }
@@ -79,6 +80,7 @@ pub fn deadline_key(deadline: Deadline) -> Key {
         Deadline::Redial => Key::DeadlineRedial,
         Deadline::Session => Key::DeadlineSession,
         Deadline::Containers => Key::DeadlineContainers,
+        Deadline::QuotaCount => Key::DeadlineQuotaCount,
         Deadline::ReadOnly => Key::DeadlineReadOnly,
     }
 }

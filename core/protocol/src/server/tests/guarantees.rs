@@ -499,6 +499,9 @@ fn a_bad_connection_does_not_affect_others() {
     clients.settle();
     let got = clients.take(2);
     let refused = Got::Reply { xid: 7, zxid: Zxid(-1), outcome: Err(ZkError::Unimplemented) };
-    assert!(matches!(&got[..], [first, Got::Closed(CloseReason::BadRequest(_))] if *first == refused), "{got:?}");
+    assert!(
+        matches!(&got[..], [first, Got::Closed(CloseReason::UnsupportedOperation(_))] if *first == refused),
+        "{got:?}"
+    );
     assert_eq!(replies(&clients.ask(1, 2, &[get("/a"), set("/a", "1")])).len(), 2);
 }

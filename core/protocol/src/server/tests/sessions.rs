@@ -614,11 +614,11 @@ fn a_write_that_the_driver_refuses_is_answered_in_its_turn_and_not_logged() {
     for at in 1..=3 {
         let session = net.connect(at, 1, None).session;
         let before = net.server(at).status().logged;
-        let replies = net.submit(at, 1, Submission::refused(session, 7));
+        let replies = net.submit(at, 1, Submission::Refused { session, xid: 7 });
         assert_eq!(replies, [ToClient::Reply { xid: 7, zxid: before, outcome: Err(ZkError::BadArguments) }]);
         assert_eq!(net.server(at).status().logged, before);
 
-        assert_eq!(net.submit(at, 2, Submission::filler()), []);
+        assert_eq!(net.submit(at, 2, Submission::Filler), []);
         assert_eq!(Some(net.server(at).status().committed), before.next());
     }
 }

@@ -15,8 +15,8 @@
 //! * The *cushion* is how much the log may grow while the snapshots of a plan are made.
 //! * A parameter `purged` is the free space after a purge of the present files.
 
-use super::shortage::Restriction;
 use crate::id::Zxid;
+use crate::wire::shortage::Restriction;
 use alloc::vec::Vec;
 
 /// The most snapshots that a plan looks ahead.

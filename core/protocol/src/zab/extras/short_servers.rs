@@ -14,7 +14,7 @@ use crate::input::Input;
 use crate::protocol_event::{PhaseName, StandDown};
 use crate::space::{DataSize, Resource, Room, Shortage};
 use crate::time::Instant;
-use crate::wire::peer::{PeerMsg, SHORTAGE};
+use crate::wire::peer::PeerMsg;
 use crate::zab::state::contact::Contact;
 use crate::zab::{Peer, PeerState, Role, StepContext};
 use alloc::vec::Vec;
@@ -124,8 +124,8 @@ impl Peer {
     /// Handles an input that is about room. Returns whether nothing more is to be done with it.
     pub(in crate::zab) fn intercept_for_room(&mut self, input: &Input, cx: &mut StepContext<'_>) -> bool {
         match input {
-            Input::Packet { conn, msg: PeerMsg::Unknown { kind: SHORTAGE, zxid } } => {
-                self.on_shortage(*conn, *zxid);
+            Input::Packet { conn, msg: PeerMsg::Shortage(shortage) } => {
+                self.on_shortage(*conn, *shortage);
                 true
             }
             Input::Packet { msg: PeerMsg::Proposal { .. } | PeerMsg::Inform { .. }, .. } => {
@@ -137,8 +137,8 @@ impl Peer {
         }
     }
 
-    fn on_shortage(&mut self, conn: ConnId, code: Zxid) {
-        match Shortage::decode(code) {
+    fn on_shortage(&mut self, conn: ConnId, shortage: Option<Shortage>) {
+        match shortage {
             Some(shortage) => self.shortages.received.insert(conn, shortage),
             None => self.shortages.received.remove(&conn),
         };
@@ -268,7 +268,7 @@ impl Peer {
                 Some(shortage) => self.shortages.sent.insert(*conn, shortage),
                 None => self.shortages.sent.remove(conn),
             };
-            cx.send(*conn, Shortage::packet(news));
+            cx.send(*conn, PeerMsg::Shortage(news));
         }
     }
 
@@ -313,8 +313,7 @@ impl Peer {
         self.shortages.outvoted = None;
         let is_memory_full = self.room().is_some_and(|room| room.full == Some(Resource::Memory));
         self.shortages.left_with_full_memory_at = is_memory_full.then_some(cx.now.mono);
-        // `StandDown` can't grow. This is its reason for a server that can store nothing more.
-        self.stand_down(StandDown::DiskHangs, cx);
+        self.stand_down(StandDown::NoRoom, cx);
     }
 
     /// Until when this server, whose role ends, leaves the election to the others.

@@ -236,7 +236,8 @@ impl Leader {
                 self.on_greeting(state, conn, &Greeting { accepted, info, is_follower: false }, cx)?;
             }
             // A later version may know more packets.
-            PeerMsg::Unknown { .. } => {}
+            // `intercept_for_room` has taken a shortage already.
+            PeerMsg::Shortage(_) | PeerMsg::Unknown { .. } => {}
             msg => {
                 if let Err(why) = self.on_learner_packet(state, conn, msg, cx) {
                     self.drop_learner(conn, why, cx);

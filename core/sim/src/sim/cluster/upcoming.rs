@@ -142,6 +142,7 @@ pub(in crate::sim) fn timer_text(process: &Process) -> EventText {
         Some(Deadline::LeaderSilent) => notable(format!("server {id} has not heard from its leader")),
         Some(Deadline::Redial) => quiet(format!("server {id} reconnects to its leader")),
         Some(Deadline::Session) => quiet(format!("server {id} checks for expired sessions")),
+        Some(Deadline::QuotaCount) => quiet(format!("server {id} counts the znodes of a quota")),
         Some(Deadline::Containers) => quiet(format!("server {id} checks for empty containers")),
         Some(Deadline::ReadOnly) => notable(format!("server {id} begins to serve reads without a leader")),
         None => quiet(format!("a timer of server {id} runs out")),

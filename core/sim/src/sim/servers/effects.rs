@@ -123,7 +123,13 @@ impl ServerDriver<'_> {
     pub fn on_timer(&mut self) -> Handled {
         let quiet = matches!(
             self.process().deadline_reason(),
-            Some(Deadline::Tick | Deadline::Session | Deadline::Containers | Deadline::Notifications) | None
+            Some(
+                Deadline::Tick
+                    | Deadline::Session
+                    | Deadline::Containers
+                    | Deadline::QuotaCount
+                    | Deadline::Notifications
+            ) | None
         );
 
         self.processes[self.index].store_changed_lineage(self.cx.now);

@@ -228,7 +228,7 @@ impl Canvas<'_> {
 
         let past = self.scene.events.iter().rev().take(LOOK_BACK);
         let mut lacks_room = past.filter_map(|entry| match &*entry.what {
-            TraceEvent::Note { server: id, what: ProtocolEvent::StoodDown { why: StandDown::DiskHangs } }
+            TraceEvent::Note { server: id, what: ProtocolEvent::StoodDown { why: StandDown::NoRoom } }
             | TraceEvent::Space { server: id, what: SpaceNotice::DiskFilled { .. } | SpaceNotice::OutOfMemory }
                 if *id == server.id =>
             {

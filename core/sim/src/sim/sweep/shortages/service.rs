@@ -157,7 +157,8 @@ mod tests {
     use crate::sim::view::Place;
     use zebu_protocol::id::{ConnId, Zxid};
     use zebu_protocol::input::Input;
-    use zebu_protocol::wire::peer::{PeerMsg, SHORTAGE};
+    use zebu_protocol::space::Shortage;
+    use zebu_protocol::wire::peer::PeerMsg;
 
     /// Server 3 leads, and the disk of server 1 is full.
     fn with_full_follower() -> World {
@@ -184,7 +185,7 @@ mod tests {
         // The leader gets the report of server 1 for its other follower too.
         let Cluster { cx, net, clients, servers, .. } = &mut world.cluster;
         for conn in net.between(Place::Server(ServerId(2)), Place::Server(ServerId(3))) {
-            let msg = PeerMsg::Unknown { kind: SHORTAGE, zxid: Zxid(0x01_01_01) };
+            let msg = PeerMsg::Shortage(Shortage::decode(Zxid(0x01_01_01)));
             servers.drive(cx, net, clients, 2, Input::Packet { conn: ConnId(conn), msg });
         }
         assert!(watch(&mut world).unwrap_err().contains("refuses writes, though a quorum with room serves"));

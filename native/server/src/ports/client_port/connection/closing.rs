@@ -1,7 +1,7 @@
 //! Ends a connection, and logs why.
 
 use super::Connection;
-use crate::clients::refusal_log::{Reason, reason_of_bad_request};
+use crate::clients::refusal_log::Reason;
 use crate::clients::session_ends::SessionEnd;
 use crate::support::clock::wall_millis;
 use std::fmt;
@@ -54,7 +54,14 @@ impl Connection {
                     self.log_ended(session);
                 }
             }
-            CloseReason::BadRequest(what) => self.log_refusal(reason_of_bad_request(what), what),
+            CloseReason::BadRequest(_) => self.log_refusal(Reason::InvalidRequest, &why),
+            CloseReason::NoReserve => self.log_refusal(Reason::NoReserve, &why),
+            CloseReason::UnsupportedOperation(_) => self.log_refusal(Reason::UnsupportedOperation, &why),
+            CloseReason::LoginRequired(_) => self.log_refusal(Reason::LoginRequired, &why),
+            CloseReason::LoginFailed(_) => self.log_refusal(Reason::LoginFailed, &why),
+            CloseReason::SaslFailed(_) => self.log_refusal(Reason::SaslFailed, &why),
+            CloseReason::TooManyIdentities => self.log_refusal(Reason::TooManyIdentities, &why),
+            CloseReason::WrongEnsemble => self.log_refusal(Reason::WrongEnsemble, &why),
         }
         self.closing = Some(why);
     }

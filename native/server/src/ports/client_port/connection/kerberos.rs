@@ -54,7 +54,7 @@ pub fn on_sasl(
 }
 
 fn close(why: &str) -> ClientConnEffect {
-    ClientConnEffect::Close(CloseReason::BadRequest(format!("SASL: {why}")))
+    ClientConnEffect::Close(CloseReason::SaslFailed(why.into()))
 }
 
 fn token_in(frame: Bytes) -> Option<(i32, Bytes)> {

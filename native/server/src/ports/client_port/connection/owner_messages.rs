@@ -25,7 +25,11 @@ impl Connection {
                 self.prepare_connect(connect);
             }
             Submission::Read { read, .. } => self.metrics.submitted_read(&read.path),
-            Submission::Write { .. } | Submission::Sync { .. } | Submission::Gone => self.metrics.submitted(),
+            Submission::Write { .. }
+            | Submission::Sync { .. }
+            | Submission::Gone
+            | Submission::Refused { .. }
+            | Submission::Filler => self.metrics.submitted(),
         }
 
         if let Some(audit) = &mut self.audit {

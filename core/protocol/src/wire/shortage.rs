@@ -1,7 +1,6 @@
 //! Which server is short of what, and how servers tell each other.
 
 use crate::id::{ServerId, Zxid};
-use crate::wire::peer::{PeerMsg, SHORTAGE};
 use core::fmt;
 use serde::{Deserialize, Serialize};
 
@@ -44,11 +43,9 @@ pub struct Shortage {
 }
 
 impl Shortage {
-    /// The packet that reports a shortage, or with `None` its end. The packet's zxid field carries `Shortage::code`, or
-    /// 0 for the end.
-    pub(crate) fn packet(shortage: Option<Shortage>) -> PeerMsg {
-        let code = shortage.map_or(0, Shortage::code);
-        PeerMsg::Unknown { kind: SHORTAGE, zxid: Zxid(code) }
+    /// The zxid field of the packet that reports a shortage, or with `None` its end.
+    pub fn encode(shortage: Option<Shortage>) -> Zxid {
+        Zxid(shortage.map_or(0, Shortage::code))
     }
 
     /// The shortage as one number: the server's id, and then one byte each for the resource and the restriction. For
@@ -61,9 +58,9 @@ impl Shortage {
         (self.server.0 << 16) | (resource << 8) | self.restriction as i64
     }
 
-    /// Reads the zxid field of a packet that `Shortage::packet` has made. `None` for the end of a shortage, and for a
+    /// The reverse of [`Shortage::encode`]. `None` for the end of a shortage, and for a
     /// number that this version doesn't know.
-    pub(crate) fn decode(Zxid(code): Zxid) -> Option<Shortage> {
+    pub fn decode(Zxid(code): Zxid) -> Option<Shortage> {
         let restriction = match code & 0xff {
             1 => Restriction::Growth,
             2 => Restriction::LargeUpdates,
@@ -105,13 +102,8 @@ impl fmt::Display for Restriction {
 mod tests {
     use super::*;
 
-    fn packet_number(shortage: Option<Shortage>) -> Zxid {
-        let PeerMsg::Unknown { zxid, .. } = Shortage::packet(shortage) else { panic!("another packet") };
-        zxid
-    }
-
     fn sent(shortage: Option<Shortage>) -> Option<Shortage> {
-        Shortage::decode(packet_number(shortage))
+        Shortage::decode(Shortage::encode(shortage))
     }
 
     #[test]
@@ -130,7 +122,7 @@ mod tests {
     #[test]
     fn the_packet_is_that_of_the_last_release() {
         let shortage = |restriction| Some(Shortage { restriction, resource: Resource::Memory, server: ServerId(3) });
-        assert_eq!(packet_number(shortage(Restriction::Growth)), Zxid(0x03_02_01));
+        assert_eq!(Shortage::encode(shortage(Restriction::Growth)), Zxid(0x03_02_01));
         assert_eq!(Shortage::decode(Zxid(0x03_02_05)), shortage(Restriction::AllButDeletes));
     }
 }
