@@ -246,7 +246,7 @@ impl Rule<'_> {
             }
             Request::SetData { path, data, .. } => self.claim_update(path, length(data), claim),
             Request::SetAcl { path, acl, .. } => self.claim_set_acl(path, acl, claim),
-            Request::Delete { path, .. } if self.tree.exists(path) => claim.frees = true,
+            Request::Delete { path, .. } => claim.frees |= self.tree.exists(path),
             Request::Multi { ops } => {
                 for op in ops {
                     self.add_claim(op, claim);
@@ -255,8 +255,26 @@ impl Rule<'_> {
                     claim.is_large = true;
                 }
             }
-            // No other request stores anything.
-            _ => {}
+            // These writes add no data. A change of the members may be what ends the shortage.
+            Request::Check { .. } | Request::CloseSession | Request::Reconfig { .. } => {}
+            Request::Exists { .. }
+            | Request::GetData { .. }
+            | Request::GetAcl { .. }
+            | Request::GetChildren { .. }
+            | Request::GetChildren2 { .. }
+            | Request::GetEphemerals { .. }
+            | Request::GetAllChildrenNumber { .. }
+            | Request::MultiRead { .. }
+            | Request::SetWatches { .. }
+            | Request::SetWatches2(_)
+            | Request::AddWatch { .. }
+            | Request::CheckWatches { .. }
+            | Request::RemoveWatches { .. }
+            | Request::Sync { .. }
+            | Request::Ping
+            | Request::Auth { .. }
+            | Request::Sasl { .. }
+            | Request::WhoAmI => {}
         }
     }
 

@@ -89,7 +89,26 @@ impl WriteAudit {
             Request::SetAcl { path, acl, .. } => ("setAcl", Some(path.as_str()), Some(("acl", acl_text(acl)))),
             Request::Multi { .. } => ("multiOperation", None, None),
             Request::Reconfig { .. } => ("reconfig", Some(path::CONFIG), None),
-            _ => return,
+            // The ephemerals of a session get their lines when it has ended.
+            Request::Check { .. } | Request::CloseSession => return,
+            Request::Exists { .. }
+            | Request::GetData { .. }
+            | Request::GetAcl { .. }
+            | Request::GetChildren { .. }
+            | Request::GetChildren2 { .. }
+            | Request::GetEphemerals { .. }
+            | Request::GetAllChildrenNumber { .. }
+            | Request::MultiRead { .. }
+            | Request::SetWatches { .. }
+            | Request::SetWatches2(_)
+            | Request::AddWatch { .. }
+            | Request::CheckWatches { .. }
+            | Request::RemoveWatches { .. }
+            | Request::Sync { .. }
+            | Request::Ping
+            | Request::Auth { .. }
+            | Request::Sasl { .. }
+            | Request::WhoAmI => return,
         };
 
         let session = format!("{:#x}", write.session.0);
