@@ -1,6 +1,6 @@
 //! Typed access to the entries of a properties file, with errors that say what is allowed.
 
-use crate::error::ConfigError;
+use crate::error::{Allowed, ConfigError};
 use crate::mistakes;
 use crate::properties::Entry;
 use crate::usage::Usage;
@@ -157,14 +157,18 @@ impl<'a> Keys<'a> {
 
     /// An error for a wrong value.
     pub fn wrong(&self, entry: &Entry, allowed: impl Display) -> ConfigError {
+        self.not_allowed(entry, Allowed::Described(allowed.to_string()))
+    }
+
+    fn not_allowed(&self, entry: &Entry, allowed: Allowed) -> ConfigError {
         ConfigError::Value {
             file: self.file.into(),
             line: entry.line,
             key: entry.key.clone(),
             value: entry.shown_value().into(),
             allowed: match mistakes::in_value(&entry.value) {
-                Some(mistake) => format!("{allowed}, {mistake}"),
-                None => allowed.to_string(),
+                Some(mistake) => Allowed::Described(format!("{allowed}, {mistake}")),
+                None => allowed,
             },
         }
     }
@@ -183,7 +187,7 @@ impl<'a> Keys<'a> {
         };
         match number {
             Ok(number) if allowed.contains(&number) => Ok(Some(number)),
-            _ => Err(self.wrong(entry, format_args!("a whole number from {} to {}", allowed.start(), allowed.end()))),
+            _ => Err(self.not_allowed(entry, Allowed::Range { low: *allowed.start(), high: *allowed.end() })),
         }
     }
 

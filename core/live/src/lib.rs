@@ -9,6 +9,7 @@
 //! This crate has the answers that pass along this way, and the rules that give them a meaning. It has no I/O. The field
 //! names of the AdminServer's answers are public, so don't change them.
 
+pub mod admin_error;
 pub mod applications;
 pub mod checkup;
 pub mod client;

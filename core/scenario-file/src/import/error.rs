@@ -1,7 +1,7 @@
 //! Why files give no deployment.
 
 use zebu_config_file::dynamic::BEFORE_QUOTE;
-use zebu_config_file::error::ConfigError;
+use zebu_config_file::error::{Allowed, ConfigError};
 use zebu_config_file::keys::bare;
 use zebu_config_file::members::PREFIXES;
 use zebu_core::sim::deployment::DeploymentError;
@@ -21,24 +21,41 @@ pub enum ImportError {
     /// A file exceeds a limit.
     #[error("the file is too large for a zoo.cfg; the limits are 1 MB and 5000 settings")]
     TooLarge,
-    /// A server would refuse the file with this message.
-    #[error("{0}")]
-    Invalid(String),
+    /// A server would refuse the file for this reason.
+    #[error(transparent)]
+    Invalid(Invalid),
     /// The configuration can't be simulated.
     #[error(transparent)]
     Deployment(#[from] DeploymentError),
+}
+
+/// Why a server would refuse a file. The texts are English.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Invalid {
+    #[error("{file}, line {line}: {key} must be {allowed}")]
+    Value { file: String, line: usize, key: String, allowed: Allowed },
+    #[error("{file}, line {line}: {what}")]
+    Line { file: String, line: usize, what: String },
+    #[error("{file}: {key} is missing: {what}")]
+    Missing { file: String, key: String, what: String },
+    #[error("{0}")]
+    Other(String),
 }
 
 impl From<ConfigError> for ImportError {
     fn from(error: ConfigError) -> ImportError {
         ImportError::Invalid(match error {
             ConfigError::Value { file, line, key, allowed, .. } => {
-                format!("{}, line {line}: {} must be {allowed}", file.display(), shown_key(&key))
+                Invalid::Value { file: file.display().to_string(), line, key: shown_key(&key), allowed }
             }
             ConfigError::Syntax { file, line, what } => {
-                format!("{}, line {line}: {}", file.display(), what.split(BEFORE_QUOTE).next().unwrap_or_default())
+                let what = what.split(BEFORE_QUOTE).next().unwrap_or_default().into();
+                Invalid::Line { file: file.display().to_string(), line, what }
             }
-            other => other.to_string(),
+            ConfigError::Missing { file, key, what } => {
+                Invalid::Missing { file: file.display().to_string(), key, what }
+            }
+            other => Invalid::Other(other.to_string()),
         })
     }
 }

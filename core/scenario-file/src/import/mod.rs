@@ -6,9 +6,10 @@ mod remarks;
 #[cfg(test)]
 mod tests;
 
-pub use error::ImportError;
+pub use error::{ImportError, Invalid};
 pub use files::MAX_SIZE;
 pub use remarks::Remark;
+pub use zebu_config_file::error::Allowed;
 
 use files::File;
 use zebu_config_file::keys::Keys;

@@ -1,5 +1,6 @@
 //! What a deployment assumes, and what it leaves out.
 
+use super::error::Invalid;
 use super::error::{ImportError, shown_key};
 use super::files::File;
 use std::fmt;
@@ -86,7 +87,11 @@ pub(super) fn check_spelling(file: &File<'_>, entry: &Entry, usage: &Usage) -> R
     };
 
     match refusal {
-        Some(reason) => Err(ImportError::Invalid(format!("{}, line {}: {reason}", file.name, entry.line))),
+        Some(reason) => Err(ImportError::Invalid(Invalid::Line {
+            file: file.name.to_string(),
+            line: entry.line,
+            what: reason.to_string(),
+        })),
         None => Ok(intended_key(entry).map(|key| Remark::Misspelled { line: entry.line, key })),
     }
 }

@@ -1,10 +1,10 @@
 //! Asks a server about itself at its client port, or else at its AdminServer.
 
 use super::admin::{Admin, AdminError};
+use super::four_letter_word;
 use super::identity::Identity;
 use super::server_status::{ServerStatus, StatusError};
 use super::time_limit::timeout;
-use super::{four_letter_word, is_refusal};
 use parking_lot::Mutex;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -12,6 +12,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
+use zebu_client::client::ConnectError;
 use zebu_client::client::HostPort;
 use zebu_live::checkup::{self, Checkup};
 use zebu_live::comparison::digests_in;
@@ -105,7 +106,7 @@ impl Contact {
             Ok(_) => 4,
             Err(StatusError::NotServing(_) | StatusError::SteppedAside(_)) => 3,
             Err(StatusError::NotAllowed) => 2,
-            Err(StatusError::Connect(error)) if is_refusal(error) => 0,
+            Err(StatusError::Connect(ConnectError::Refused)) => 0,
             Err(
                 StatusError::Connect(_)
                 | StatusError::Timeout

@@ -23,10 +23,6 @@ const MAX_WORD_RESPONSE: u64 = 1 << 20;
 /// The same for the words that list all connections, ephemeral znodes or watches.
 const MAX_LONG_RESPONSE: u64 = 64 << 20;
 
-const REFUSED: &str = "connection refused; is the server running?";
-
-const HANDSHAKE_FAILED: &str = "TLS handshake failed";
-
 /// What to do if a port seems to have TLS.
 pub const TLS_ADVICE: &str = "if this port uses TLS, add --ca and --cert, or give -s the server's zoo.cfg";
 
@@ -71,7 +67,7 @@ pub async fn dial_and_tell(
                     Err(error) => last = connect_error(&error),
                 }
             }
-            Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => last = refusal(),
+            Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => last = ConnectError::Refused,
             Err(error) => last = ConnectError::Broken(error.to_string()),
         }
     }
@@ -98,25 +94,10 @@ impl Attempts {
     }
 }
 
-/// The error if nothing listens on the port.
-pub fn refusal() -> ConnectError {
-    ConnectError::Unreachable(REFUSED.into())
-}
-
-/// Whether the machine has answered that nothing listens on the port.
-pub fn is_refusal(error: &ConnectError) -> bool {
-    matches!(error, ConnectError::Unreachable(why) if why == REFUSED)
-}
-
-/// Whether one side has refused the other's certificate, or doesn't speak TLS.
-pub fn is_failed_handshake(error: &ConnectError) -> bool {
-    matches!(error, ConnectError::Unreachable(why) if why.starts_with(HANDSHAKE_FAILED))
-}
-
 /// Classifies a connection error. A failed TLS handshake would fail again.
 pub fn connect_error(error: &io::Error) -> ConnectError {
     match error.kind() {
-        io::ErrorKind::InvalidData => ConnectError::Unreachable(format!("{HANDSHAKE_FAILED}: {}", with_remedy(error))),
+        io::ErrorKind::InvalidData => ConnectError::TlsFailed(with_remedy(error)),
         _ => ConnectError::Broken(error.to_string()),
     }
 }

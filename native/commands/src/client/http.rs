@@ -6,6 +6,7 @@ use axum::http::{Request, Response};
 use hyper_util::rt::TokioIo;
 use std::future::poll_fn;
 use std::pin::Pin;
+use zebu_live::admin_error::ErrorResponse;
 use zebu_server::support::task;
 
 /// The longest error message, bytes.
@@ -21,12 +22,11 @@ pub async fn send(stream: impl Stream + 'static, request: Request<Body>) -> Resu
     Ok(sender.send_request(request).await.map_err(axum::Error::new)?.map(Body::new))
 }
 
-/// The message in an error response, or else its status.
-pub async fn reason(response: Response<Body>) -> String {
+/// The fields of an error response. If it has none, the error is its status.
+pub async fn error_of(response: Response<Body>) -> ErrorResponse {
     let status = response.status().as_u16();
     let body = to_bytes(response.into_body(), MAX_ERROR).await.unwrap_or_default();
-    let json: serde_json::Value = serde_json::from_slice(&body).unwrap_or_default();
-    json["error"].as_str().map_or_else(|| format!("HTTP status {status}"), String::from)
+    serde_json::from_slice(&body).unwrap_or_else(|_| ErrorResponse::new(format!("HTTP status {status}"), None))
 }
 
 /// The next bytes of a body, or `None` at its end. Nothing is lost if the future is dropped.

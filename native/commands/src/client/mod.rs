@@ -35,7 +35,7 @@ pub(crate) mod time_limit;
 pub mod together;
 pub mod wait;
 
-pub use dial::{Stream, dial, four_letter_word, is_refusal, long_four_letter_word};
+pub use dial::{Stream, dial, four_letter_word, long_four_letter_word};
 pub use handle::{Events, Handle, PendingAnswer, start};
 pub use status::{Incoming, Options};
 

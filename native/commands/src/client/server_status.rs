@@ -1,6 +1,6 @@
 //! The status of one server, from the four-letter words `srvr` and `mntr`.
 
-use super::dial::{EXPECTS_TLS, TLS_ADVICE, TLS_ALERT, dial_and_tell, is_failed_handshake, is_refusal, word_on};
+use super::dial::{EXPECTS_TLS, TLS_ADVICE, TLS_ALERT, dial_and_tell, word_on};
 use super::time_limit::timeout;
 use std::fmt;
 use std::str::FromStr;
@@ -217,7 +217,7 @@ impl StatusError {
     /// Whether it shows a wrong port or certificate, and no server that is down.
     pub fn is_mistake(&self) -> bool {
         match self {
-            StatusError::Connect(error) => is_failed_handshake(error),
+            StatusError::Connect(error) => matches!(error, ConnectError::TlsFailed(_)),
             StatusError::ExpectsTls | StatusError::Unexpected => true,
             StatusError::Timeout
             | StatusError::Stalled
@@ -248,7 +248,7 @@ pub fn concern_of(error: &StatusError) -> Concern {
         StatusError::NotServing(_) => Concern::NoLeader,
         StatusError::SteppedAside(resource) => Concern::SteppedAside(*resource),
         StatusError::NotAllowed => Concern::Disabled("srvr".into()),
-        StatusError::Connect(error) if is_refusal(error) => Concern::Down,
+        StatusError::Connect(ConnectError::Refused) => Concern::Down,
         StatusError::Connect(_)
         | StatusError::Timeout
         | StatusError::Stalled

@@ -31,7 +31,7 @@ pub fn keys_of_the_parser() -> BTreeSet<String> {
 fn switches_with(words: &str) -> BTreeSet<String> {
     let asks_for_words = |key: &String| {
         let result = ZooCfg::from_bytes(Path::new("zoo.cfg"), format!("{ALONE}{key}=maybe").as_bytes());
-        matches!(result, Err(ConfigError::Value { allowed, .. }) if allowed.starts_with(words))
+        matches!(result, Err(ConfigError::Value { allowed, .. }) if allowed.to_string().starts_with(words))
     };
     keys_of_the_parser().into_iter().filter(asks_for_words).collect()
 }

@@ -76,7 +76,7 @@ pub fn refusal(texts: &Texts, error: &DeploymentError) -> String {
     }
 }
 
-/// The name of a number that is out of range. The released error has only a string. A key of `zoo.cfg` stays as it is.
+/// The name of a number that is out of range. The error names it by its field. A key of `zoo.cfg` stays as it is.
 fn setting(texts: &Texts, field: &str) -> String {
     texts.t(match field {
         "servers" => Key::DeploymentSettingServers,

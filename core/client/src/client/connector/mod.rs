@@ -105,8 +105,11 @@ impl ClientState {
 /// Why a connection to a server failed or ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConnectError {
-    /// The server can't be reached: it isn't running, the host is unknown, or its certificate isn't trusted. Contains
-    /// the driver's error.
+    /// The machine has answered that nothing listens on the port.
+    Refused,
+    /// One side has refused the other's certificate, or doesn't speak TLS. Contains the driver's error.
+    TlsFailed(String),
+    /// The server can't be reached for another reason, such as an unknown host. Contains the driver's error.
     Unreachable(String),
     /// The connection was lost.
     Broken(String),
@@ -119,9 +122,18 @@ pub enum ConnectError {
     Protocol(ClientError),
 }
 
+impl ConnectError {
+    /// Whether no connection was made, as opposed to one that has failed later.
+    fn is_unreachable(&self) -> bool {
+        matches!(self, ConnectError::Refused | ConnectError::TlsFailed(_) | ConnectError::Unreachable(_))
+    }
+}
+
 impl fmt::Display for ConnectError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            ConnectError::Refused => f.write_str("connection refused; is the server running?"),
+            ConnectError::TlsFailed(why) => write!(f, "TLS handshake failed: {why}"),
             ConnectError::Unreachable(why) | ConnectError::Broken(why) => f.write_str(why),
             ConnectError::NotServing => {
                 f.write_str("the server closed the connection; that server may have no quorum, or expect TLS")
@@ -372,10 +384,10 @@ impl Connector {
         self.pass_on(now, outputs, out);
     }
 
-    /// The connection could not be made ([`ConnectError::Unreachable`] if the server can't be reached), or was lost.
+    /// The connection could not be made, or was lost.
     pub fn on_failed(&mut self, now: Instant, why: ConnectError, out: &mut Vec<ConnectorOutput>) {
         match self.phase {
-            Phase::Up { served: None, .. } if !matches!(why, ConnectError::Unreachable(_)) => {
+            Phase::Up { served: None, .. } if !why.is_unreachable() => {
                 self.give_up(now, ConnectError::NotServing, out);
             }
             Phase::Dialing { .. } | Phase::Up { .. } => self.give_up(now, why, out),
@@ -385,7 +397,7 @@ impl Connector {
 
     /// Closes the connection and tries the next server.
     fn give_up(&mut self, now: Instant, why: ConnectError, out: &mut Vec<ConnectorOutput>) {
-        self.unreachable = if matches!(why, ConnectError::Unreachable(_)) { self.unreachable + 1 } else { 0 };
+        self.unreachable = if why.is_unreachable() { self.unreachable + 1 } else { 0 };
         if let Some(host) = self.rotation.current() {
             out.push(ConnectorOutput::GivenUp { host: host.clone(), why });
         }

@@ -7,13 +7,14 @@ use crate::client::contact::Contact;
 use crate::client::login::Authorization;
 use crate::client::server_status::{ServerStatus, StatusError};
 use crate::client::time_limit::timeout;
-use crate::client::{four_letter_word, is_refusal, long_four_letter_word};
+use crate::client::{four_letter_word, long_four_letter_word};
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
+use zebu_client::client::ConnectError;
 use zebu_client::client::HostPort;
 use zebu_live::unknown::{Known, Unknown};
 use zebu_live::view::{self, View};
@@ -109,7 +110,7 @@ impl Informant {
         };
 
         match error {
-            StatusError::Connect(error) if is_refusal(&error) => Ok(Program::Nothing),
+            StatusError::Connect(ConnectError::Refused) => Ok(Program::Nothing),
             StatusError::Connect(error) => Err(Unknown::Failed(error.to_string())),
             StatusError::Timeout => Err(failure(AdminError::Timeout)),
             StatusError::NoAnswer => Err(Unknown::Failed(

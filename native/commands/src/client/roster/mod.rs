@@ -24,7 +24,6 @@ pub use start::Start;
 pub use zebu_live::health::Presence;
 
 use super::contact::Contact;
-use super::is_refusal;
 use super::route::Route;
 use super::server_status::{ServerStatus, StatusError};
 use placement::Placement;
@@ -32,6 +31,7 @@ use presence::Witnesses;
 use search::{Depth, Findings};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+use zebu_client::client::ConnectError;
 use zebu_client::client::HostPort;
 use zebu_live::comparison::Names;
 use zebu_protocol::config::{Ensemble, MemberKind};
@@ -110,7 +110,7 @@ impl MemberStatus {
     /// Whether it is missing, and nothing listens where it is or was sought.
     pub fn is_down(&self) -> bool {
         let status = self.status.as_ref().or(self.sought_at.as_ref().map(|(_, status)| status));
-        self.presence.is_missing() && matches!(status, Some(Err(StatusError::Connect(error))) if is_refusal(error))
+        self.presence.is_missing() && matches!(status, Some(Err(StatusError::Connect(ConnectError::Refused))))
     }
 }
 
@@ -251,7 +251,7 @@ impl Roster {
         let is_unseen =
             |member: &MemberStatus| match member.status.as_ref().or(member.sought_at.as_ref().map(|(_, at)| at)) {
                 Some(Ok(_)) => false,
-                Some(Err(StatusError::Connect(error))) => !is_refusal(error),
+                Some(Err(StatusError::Connect(error))) => *error != ConnectError::Refused,
                 Some(Err(error)) => !error.is_answer() && *error != StatusError::Stalled,
                 None => true,
             };

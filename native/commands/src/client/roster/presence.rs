@@ -4,9 +4,9 @@
 use super::placement::Placement;
 use super::search::Findings;
 use super::visit::Visit;
-use crate::client::is_refusal;
 use crate::client::server_status::{Role, StatusError};
 use std::collections::BTreeSet;
+use zebu_client::client::ConnectError;
 use zebu_live::comparison::Names;
 use zebu_live::health::Presence;
 use zebu_live::view::{Leadership, View};
@@ -189,7 +189,7 @@ impl<'a> Witnesses<'a> {
         }
 
         match visit.map(|visit| &visit.status) {
-            Some(Err(StatusError::Connect(error))) if is_refusal(error) => Presence::Down,
+            Some(Err(StatusError::Connect(ConnectError::Refused))) => Presence::Down,
             Some(_) | None => Presence::Unknown,
         }
     }

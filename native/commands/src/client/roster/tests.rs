@@ -2,7 +2,6 @@
 
 use super::visit::Visit;
 use super::*;
-use crate::client::dial::refusal;
 use crate::client::server_status::Role;
 use Presence::{Down, InSync, NotWithLeader, Serves, Unknown};
 
@@ -14,7 +13,7 @@ fn silent(id: i64, error: StatusError) -> Visit {
 }
 
 fn refusing(id: i64) -> Visit {
-    silent(id, StatusError::Connect(refusal()))
+    silent(id, StatusError::Connect(ConnectError::Refused))
 }
 
 /// A server that has answered `srvr` and `conf`.
@@ -137,7 +136,7 @@ fn a_loopback_address_is_on_the_host_that_tells_it() {
 
 #[test]
 fn a_server_that_is_cut_off_cannot_tell_that_there_is_no_quorum() {
-    for (error, expected) in [(StatusError::Timeout, true), (StatusError::Connect(refusal()), false)] {
+    for (error, expected) in [(StatusError::Timeout, true), (StatusError::Connect(ConnectError::Refused), false)] {
         let alone = Visit { status: Err(StatusError::NotServing(None)), ..serving(1, Role::Follower, WITH_PORTS) };
         let roster = roster(alone, vec![silent(2, error.clone()), silent(3, error)]);
         assert_eq!(roster.may_have_unseen_quorum(), expected);

@@ -1,27 +1,21 @@
 //! Explains why an AdminServer has denied a backup or a restore.
 
 use crate::client::route::Who;
+use zebu_live::admin_error::{ErrorCause, ErrorResponse};
 
-/// The cause and the remedy. `reason` is the server's text.
-pub fn explain(reason: &str, who: &Who) -> String {
-    let (cause, remedy) = if reason.contains("admin.checkEveryAcl") {
-        (
+/// The cause and the remedy.
+pub fn explain(denial: &ErrorResponse, who: &Who) -> String {
+    let (cause, remedy) = match (denial.cause, who, &denial.remedy) {
+        (Some(ErrorCause::ProtectedZnode), _, _) => (
             "the ACL of at least one znode keeps this login out (see admin.checkEveryAcl)",
             "a superuser's login (DigestAuthenticationProvider.superDigest)",
-        )
-    } else if reason == "Not authorized" {
-        ("this login lacks a permission on the znode /", "a login that has all permissions on /")
-    } else if reason == "Not authenticated" {
-        ("the server refuses the login", "the right user and password")
-    } else if reason.contains("requires a login") && matches!(who, Who::NotOperator(_)) {
+        ),
         // The server's advice is about other logins than the operator's.
-        ("the server requires a login", "such a login")
-    } else if let Some((_, accepted)) = reason.split_once("requires a login; ")
-        && *who == Who::Given
-    {
-        return format!("the server refuses the given login. If its user and password are right, {accepted}");
-    } else {
-        (reason, "such a login")
+        (Some(ErrorCause::LoginRequired), Who::NotOperator(_), _) => ("the server requires a login", "such a login"),
+        (Some(ErrorCause::LoginRequired), Who::Given, Some(remedy)) => {
+            return format!("the server refuses the given login. If its user and password are right, {remedy}");
+        }
+        _ => explain_as_of_apache(&denial.error),
     };
 
     match who {
@@ -39,5 +33,14 @@ pub fn explain(reason: &str, who: &Who) -> String {
              --auth-file with {remedy}"
         ),
         Who::Given => format!("{cause}. Use --auth-file with {remedy}"),
+    }
+}
+
+/// Apache's server has only these texts, and Zebu's has the same for the same cases.
+fn explain_as_of_apache(error: &str) -> (&str, &'static str) {
+    match error {
+        "Not authorized" => ("this login lacks a permission on the znode /", "a login that has all permissions on /"),
+        "Not authenticated" => ("the server refuses the login", "the right user and password"),
+        other => (other, "such a login"),
     }
 }

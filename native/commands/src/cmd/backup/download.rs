@@ -3,15 +3,17 @@
 use super::denial;
 use crate::client::admin::BuildError;
 use crate::client::admin_route::{AdminRoute, NEEDS_ADMIN_PORT};
-use crate::client::http::{next_bytes, reason, send};
+use crate::client::http::{error_of, next_bytes, send};
 use crate::client::server_status::{Role, ServerStatus, StatusError};
 use axum::body::{Body, to_bytes};
 use axum::http::{Request, Response, StatusCode};
+use serde::Deserialize as _;
 use std::io::{self, Write};
 use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio::time::error::Elapsed;
 use tokio::time::timeout;
+use zebu_live::admin_error::{ErrorCause, ErrorResponse};
 
 /// How long connecting may take, so that the next server is tried soon.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -164,18 +166,18 @@ impl AdminClient<'_> {
     async fn json(&self, response: Response<Body>) -> Result<serde_json::Value, DownloadError> {
         let status = response.status();
         if matches!(status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) {
-            let reason = timeout(self.patience, reason(response)).await?;
-            return Err(DownloadError::Denied(denial::explain(&reason, &self.route.who)));
+            let denial = timeout(self.patience, error_of(response)).await?;
+            return Err(DownloadError::Denied(denial::explain(&denial, &self.route.who)));
         }
         let body = timeout(self.patience, to_bytes(response.into_body(), MAX_JSON)).await?;
         let fields: serde_json::Value = serde_json::from_slice(&body.map_err(DownloadError::Http)?).unwrap_or_default();
-        match fields["error"].as_str() {
-            Some(error) if error.contains("not currently serving") || error.contains("allowStale=true") => {
-                Err(DownloadError::NoLeader)
-            }
-            Some(error) => Err(DownloadError::Refused(error.into())),
-            None if status.is_success() => Ok(fields),
-            None => Err(DownloadError::Refused(status.to_string())),
+        match ErrorResponse::deserialize(&fields) {
+            Ok(failure) if failure.cause == Some(ErrorCause::NotSynced) => Err(DownloadError::NoLeader),
+            // These are the words of Apache's server.
+            Ok(failure) if failure.error.contains("not currently serving") => Err(DownloadError::NoLeader),
+            Ok(failure) => Err(DownloadError::Refused(failure.error)),
+            Err(_) if status.is_success() => Ok(fields),
+            Err(_) => Err(DownloadError::Refused(status.to_string())),
         }
     }
 

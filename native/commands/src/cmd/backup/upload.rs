@@ -4,7 +4,7 @@ use super::denial;
 use super::download::{AdminClient, DownloadError};
 use crate::client::admin::AdminError;
 use crate::client::admin_route::AdminRoute;
-use crate::client::http::reason;
+use crate::client::http::error_of;
 use crate::client::server_status::{Role, StatusError};
 use axum::body::{Body, Bytes};
 use axum::http::{Method, StatusCode, header};
@@ -18,6 +18,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 use tokio::sync::{Notify, mpsc};
 use tokio::time::timeout;
+use zebu_live::admin_error::{ErrorCause, ErrorResponse};
 use zebu_server::store::snapshots::SnapshotFile;
 use zebu_server::support::files::FileError;
 use zebu_server::support::task;
@@ -107,7 +108,7 @@ pub async fn check(route: &AdminRoute, replace: bool) -> Result<(), UploadError>
     if status.is_success() || status == StatusCode::BAD_REQUEST {
         return Ok(());
     }
-    Err(refusal(status, reason(response).await, route, replace))
+    Err(refusal(status, error_of(response).await, route, replace))
 }
 
 /// Sends the backup, and waits until the ensemble serves it.
@@ -130,19 +131,19 @@ pub async fn send(route: &AdminRoute, backup: SnapshotFile, replace: bool) -> Re
         Err(error) => return Err(error.into()),
     };
     let status = response.status();
-    Err(refusal(status, reason(response).await, route, replace))
+    Err(refusal(status, error_of(response).await, route, replace))
 }
 
-fn refusal(status: StatusCode, reason: String, route: &AdminRoute, replace: bool) -> UploadError {
+fn refusal(status: StatusCode, failure: ErrorResponse, route: &AdminRoute, replace: bool) -> UploadError {
     if matches!(status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) {
-        UploadError::Denied(denial::explain(&reason, &route.who))
-    } else if reason.contains("has znodes that a restore would delete") {
-        if replace { UploadError::MayNotReplace } else { UploadError::NotEmpty }
-    } else if reason.contains("may or may not have succeeded") {
-        UploadError::Unconfirmed("the server could not confirm the restore".into())
-    } else {
-        // These texts have their remedy, but are written for HTTP clients.
-        UploadError::Refused(reason.replace("use zebu restore", "restore them without --running"))
+        return UploadError::Denied(denial::explain(&failure, &route.who));
+    }
+
+    match failure.cause {
+        Some(ErrorCause::NotEmpty) if replace => UploadError::MayNotReplace,
+        Some(ErrorCause::NotEmpty) => UploadError::NotEmpty,
+        Some(ErrorCause::Unconfirmed) => UploadError::Unconfirmed("the server could not confirm the restore".into()),
+        _ => UploadError::Refused(failure.error),
     }
 }
 

@@ -2,11 +2,11 @@
 
 use super::error::MemberError;
 use crate::client::identity::ask_checkup;
-use crate::client::is_refusal;
 use crate::client::roster::{MemberStatus, Presence, Roster};
 use crate::client::route::Route;
 use crate::client::server_status::{Role, ServerStatus, StatusError};
 use std::time::Duration;
+use zebu_client::client::ConnectError;
 use zebu_client::client::HostPort;
 use zebu_live::members::Condition;
 use zebu_live::view::HIDDEN_ADDRESS;
@@ -70,7 +70,7 @@ impl Survey {
     /// Whether nothing listens at the first given address.
     pub fn is_first_stopped(&self) -> bool {
         let Some(first) = self.0.given.first() else { return false };
-        matches!(&first.status, Err(StatusError::Connect(error)) if is_refusal(error))
+        matches!(&first.status, Err(StatusError::Connect(ConnectError::Refused)))
     }
 
     /// The first given address, if the server there runs but has no leader yet.

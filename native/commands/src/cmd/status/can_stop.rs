@@ -5,13 +5,13 @@ use crate::client::Options;
 use crate::client::data_report::DataReport;
 use crate::client::examination::{Examination, verdict_for};
 use crate::client::identity;
-use crate::client::is_refusal;
 use crate::client::roster::{GivenServer, Roster};
 use crate::client::route::Route;
 use crate::client::server_status::{StatusError, concern_of};
 use serde_json::{Value, json};
 use std::fmt;
 use std::time::Duration;
+use zebu_client::client::ConnectError;
 use zebu_client::client::HostPort;
 use zebu_live::comparison::Objection;
 use zebu_live::health::{Answer, Concern, ServerConcern, StopVerdict};
@@ -211,7 +211,7 @@ fn refusing_member(target: ServerId, verdict: &StopVerdict, roster: &Roster) -> 
     for finding in findings.iter().filter(|finding| finding.concern == Concern::NotFound && finding.server != target) {
         if let Some(member) = roster.members.get(&finding.server)
             && let Some((address, Err(StatusError::Connect(error)))) = &member.sought_at
-            && is_refusal(error)
+            && *error == ConnectError::Refused
             && !member.presence.has_contact()
         {
             return Some((finding.server, address.clone()));

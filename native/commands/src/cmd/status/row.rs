@@ -1,9 +1,9 @@
 //! A *row*: one server as `zebu status` shows it, whether it was given or found.
 
-use crate::client::is_refusal;
 use crate::client::roster::{GivenServer, MemberStatus, Presence, Roster};
 use crate::client::server_status::{Role, ServerStatus, StatusError};
 use std::cmp::Reverse;
+use zebu_client::client::ConnectError;
 use zebu_client::client::HostPort;
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 
@@ -138,7 +138,7 @@ impl<'a> Row<'a> {
     /// Whether nothing listens where it is, or where it was sought.
     fn is_refused(&self) -> bool {
         let status = self.status.or(self.sought_at.map(|(_, status)| status));
-        matches!(status, Some(Err(StatusError::Connect(error))) if is_refusal(error))
+        matches!(status, Some(Err(StatusError::Connect(ConnectError::Refused))))
     }
 
     /// Why there is no status, in a few words.
@@ -160,7 +160,7 @@ impl<'a> Row<'a> {
 
 fn in_few_words(error: &StatusError) -> String {
     match error {
-        StatusError::Connect(error) if is_refusal(error) => "connection refused".into(),
+        StatusError::Connect(ConnectError::Refused) => "connection refused".into(),
         StatusError::Connect(error) => error.to_string(),
         StatusError::Timeout => "no answer in time".into(),
         StatusError::Stalled => "it accepts a connection, but doesn't answer in time".into(),

@@ -1,9 +1,9 @@
 //! Compares the successive samples of one server. It notes the changes of role, and counts writes by the zxid.
 
-use crate::client::is_refusal;
 use crate::client::server_status::{Role, ServerStatus, StatusError};
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
+use zebu_client::client::ConnectError;
 use zebu_live::incidents::{Chronicle, Load, RoleChange, SampledRole, Stall, Standstill, Witness};
 use zebu_protocol::id::{ServerId, Zxid};
 
@@ -108,7 +108,7 @@ impl Sample {
             },
             Err(StatusError::NotAllowed) => return None,
             Err(StatusError::NotServing(_) | StatusError::SteppedAside(_)) => (SampledRole::NotServing, None),
-            Err(StatusError::Connect(error)) if is_refusal(error) => (SampledRole::Down, None),
+            Err(StatusError::Connect(ConnectError::Refused)) => (SampledRole::Down, None),
             Err(_) => (SampledRole::Silent, None),
         };
         let (asked_ms, ended_ms) = asked_ms.into_inner();
@@ -128,7 +128,6 @@ impl Sample {
 mod tests {
     use super::*;
     use SampledRole::{Down, Follower, Leader, NotServing, Silent};
-    use zebu_client::client::ConnectError;
     use zebu_protocol::id::Epoch;
 
     type Status = Result<ServerStatus, StatusError>;
@@ -139,7 +138,7 @@ mod tests {
     }
 
     fn refuses() -> Status {
-        Err(StatusError::Connect(ConnectError::Unreachable("connection refused; is the server running?".into())))
+        Err(StatusError::Connect(ConnectError::Refused))
     }
 
     /// Of one sample each second, which takes 10 ms.

@@ -4,12 +4,12 @@ use super::Servers;
 use super::access::ANSWER_TIMEOUT;
 use super::remote::Remote;
 use crate::client::admin::AdminError;
-use crate::client::is_refusal;
 use crate::client::roster::{MemberStatus, Presence};
 use crate::client::server_status::{Role, ServerStatus, StatusError};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{sleep, sleep_until};
+use zebu_client::client::ConnectError;
 use zebu_protocol::config::Ensemble;
 use zebu_protocol::wire::notification::ServerState;
 use zebu_server::support::clock::wall_millis;
@@ -95,7 +95,7 @@ fn role_in(asked: &Asked) -> Option<Result<Role, &StatusError>> {
 }
 
 fn is_refused(asked: &Asked) -> bool {
-    matches!(asked, Some(Err(StatusError::Connect(error))) if is_refusal(error))
+    matches!(asked, Some(Err(StatusError::Connect(ConnectError::Refused))))
 }
 
 fn report(servers: &Servers, remote: &Remote, observation: Observation, members: Option<String>) {

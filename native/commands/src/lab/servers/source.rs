@@ -364,8 +364,10 @@ impl Source {
             StatusCode::OK if is_stream => Ok(response.into_body()),
             // Apache 3.8 answers unknown commands with 200.
             StatusCode::OK | StatusCode::NOT_FOUND => Err(SourceError::NotFound),
-            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => Err(SourceError::Denied(http::reason(response).await)),
-            _ => Err(SourceError::Refused(http::reason(response).await)),
+            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => {
+                Err(SourceError::Denied(http::error_of(response).await.error))
+            }
+            _ => Err(SourceError::Refused(http::error_of(response).await.error)),
         }
     }
 }

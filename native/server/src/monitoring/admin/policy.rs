@@ -2,7 +2,7 @@
 //! of the client port: its required logins, and the ACLs of the znodes.
 
 use super::login::{Caller, Login};
-use super::response::failure;
+use super::response::explained_failure;
 use crate::audit::AuditResult;
 use crate::config_file::{ClientAuth, RestorePolicy};
 use crate::context::ServerContext;
@@ -12,6 +12,7 @@ use crate::stream::{Guard, OnDenial};
 use axum::body::Body;
 use axum::http::{Response, StatusCode};
 use std::sync::Arc;
+use zebu_live::admin_error::{ErrorCause, ErrorResponse};
 use zebu_protocol::auth;
 use zebu_protocol::server::ReadStore as _;
 use zebu_protocol::tree::{AclLists, path};
@@ -60,7 +61,19 @@ impl Refusal {
 
     /// The response.
     pub fn response(&self, command: &str) -> Response<Body> {
-        failure(command, self.status(), &self.to_string())
+        explained_failure(command, self.status(), &self.error_response())
+    }
+
+    /// Its fields. Those of Apache's refusals are the same as there.
+    fn error_response(&self) -> ErrorResponse {
+        match self {
+            Refusal::Missing(_) | Refusal::NotAuthenticated | Refusal::NotAuthorized => ErrorResponse::new(self, None),
+            Refusal::ProtectedZnode => ErrorResponse::new(self, Some(ErrorCause::ProtectedZnode)),
+            Refusal::LoginRequired(ways) => ErrorResponse {
+                remedy: Some(format!("{ways}, or {AS_SUPERUSER}")),
+                ..ErrorResponse::new(self, Some(ErrorCause::LoginRequired))
+            },
+        }
     }
 }
 

@@ -5,6 +5,7 @@ use crate::monitoring::introspection::NOT_SERVING;
 use axum::body::Body;
 use axum::http::{HeaderValue, Response, StatusCode, header};
 use serde::Serialize;
+use zebu_live::admin_error::ErrorResponse;
 use zebu_protocol::space::Resource;
 
 /// A successful response: the fields, then `command` and `error`.
@@ -29,6 +30,17 @@ pub fn long_success(command: &str, fields: &impl Serialize, capacity: usize) -> 
 /// An error response from the dispatcher.
 pub fn failure(command: &str, status: StatusCode, what: &str) -> Response<Body> {
     respond(status, json::text(&Pairs(vec![("command", command), ("error", what)])))
+}
+
+/// Like `failure`, with the fields that tell a program the cause.
+pub fn explained_failure(command: &str, status: StatusCode, error: &ErrorResponse) -> Response<Body> {
+    #[derive(Serialize)]
+    struct Failure<'a> {
+        command: &'a str,
+        #[serde(flatten)]
+        error: &'a ErrorResponse,
+    }
+    respond(status, json::text(&Failure { command, error }))
 }
 
 /// The error response of a server that serves no clients. If the server has stepped aside for a lack of disk or memory,

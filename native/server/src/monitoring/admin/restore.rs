@@ -3,7 +3,7 @@
 use super::json::Pairs;
 use super::policy::{Attempt, Refusal};
 use super::rate_limit::RateLimit;
-use super::response::{failure, success};
+use super::response::{explained_failure, success};
 use crate::audit::AuditResult;
 use crate::config_file::{Admin, RestorePolicy};
 use crate::context::{OwnerRequest, ServerContext};
@@ -32,6 +32,7 @@ use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 use tracing::{info, warn};
+use zebu_live::admin_error::{ErrorCause, ErrorResponse};
 use zebu_protocol::disk::names::{self, Compression};
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
 use zebu_protocol::server::ReadStore as _;
@@ -78,20 +79,22 @@ enum RestoreError {
     Upload(String),
     #[error(
         "the backup exceeds the limit of {0} bytes (a third of the free space in dataDir); free some space, \
-             or stop all servers and use zebu restore"
+             or stop all servers and use zebu restore without --running"
     )]
     TooLarge(u64),
-    #[error("the backup unpacks to more than {0} bytes; send it uncompressed, or use zebu restore")]
+    #[error("the backup unpacks to more than {0} bytes; send it uncompressed, or use zebu restore without --running")]
     UnpacksTooLarge(u64),
     #[error(
         "the backup needs about {} MiB of memory beside the present data, and this server can spare {} MiB; stop all \
-         servers and use zebu restore",
+         servers and use zebu restore without --running",
         .needed >> 20, .spare >> 20
     )]
     NoMemory { needed: u64, spare: u64 },
     #[error("the request body is not a usable snapshot: {0}")]
     Invalid(#[from] Unusable),
-    #[error("the backup's epoch {0} is too far ahead of the ensemble's epoch; stop all servers and use zebu restore")]
+    #[error(
+        "the backup's epoch {0} is too far ahead of the ensemble's epoch; stop all servers and use zebu restore without --running"
+    )]
     FarAhead(Epoch),
     #[error("this server has no leader; try again when it has one")]
     NoLeader,
@@ -108,6 +111,16 @@ enum RestoreError {
 }
 
 impl RestoreError {
+    fn response(&self, command: &str) -> Response<Body> {
+        let cause = match self {
+            Self::Denied(refusal) => return refusal.response(command),
+            Self::Refused(RestoreRefusal::NotEmpty) => Some(ErrorCause::NotEmpty),
+            Self::Unconfirmed => Some(ErrorCause::Unconfirmed),
+            _ => None,
+        };
+        explained_failure(command, self.status(), &ErrorResponse::new(self, cause))
+    }
+
     fn status(&self) -> StatusCode {
         match self {
             Self::Denied(refusal) => refusal.status(),
@@ -148,7 +161,7 @@ impl Restores {
         if is_set("dryRun") {
             return match self.check(overwrite) {
                 Ok(()) => success(command, &Pairs(vec![("dry_run", true)])),
-                Err(error) => failure(command, error.status(), &error.to_string()),
+                Err(error) => error.response(command),
             };
         }
 
@@ -164,7 +177,7 @@ impl Restores {
 
         match tokio::task::spawn_blocking(work).await.unwrap_or(Err(RestoreError::Unconfirmed)) {
             Ok(zxid) => success(command, &Pairs(vec![("last_zxid", zxid.0)])),
-            Err(error) => failure(command, error.status(), &error.to_string()),
+            Err(error) => error.response(command),
         }
     }
 

@@ -3,7 +3,7 @@
 use super::json::Pairs;
 use super::policy::{Attempt, TreeAcls};
 use super::rate_limit::RateLimit;
-use super::response::{failure, success};
+use super::response::{explained_failure, failure, success};
 use crate::audit::AuditResult;
 use crate::config_file::Admin;
 use crate::context::{OwnerRequest, ServerContext};
@@ -23,6 +23,7 @@ use std::time::Instant;
 use tokio::sync::mpsc::{Receiver, channel};
 use tokio::sync::oneshot;
 use tracing::warn;
+use zebu_live::admin_error::{ErrorCause, ErrorResponse};
 use zebu_protocol::disk::snapshot::LAST_ZXID_SIZE;
 use zebu_protocol::id::Zxid;
 
@@ -67,7 +68,8 @@ impl Snapshots {
         let may_be_stale = may_be_stale(context, query);
         let is_synced = context.sync_with_leader().await;
         if !is_synced && !may_be_stale {
-            return failure(command, StatusCode::SERVICE_UNAVAILABLE, NOT_SYNCED);
+            let error = ErrorResponse::new(NOT_SYNCED, Some(ErrorCause::NotSynced));
+            return explained_failure(command, StatusCode::SERVICE_UNAVAILABLE, &error);
         }
         if let Err(seconds) = self.admit() {
             context.metrics.counters.snapshot_rate_limited_count.fetch_add(1, Relaxed);

@@ -64,7 +64,7 @@ pub enum RestoreRefusal {
     /// A member would not get the new state at once.
     #[error(
         "server {0} is not in sync with the leader; make sure that it is running and try again, or stop all servers \
-         and use zebu restore"
+         and use zebu restore without --running"
     )]
     MemberMissing(ServerId),
     /// There are znodes, and the request doesn't allow their loss.

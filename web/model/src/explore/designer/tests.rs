@@ -7,6 +7,7 @@ use crate::texts::{Lang, Texts};
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::{Deployment, Location, Preset, RoundTrip};
 use zebu_scenario_file::import::ImportError;
+use zebu_scenario_file::import::Invalid;
 
 fn set(field: Field, text: &str) -> Edit {
     Edit::Set(field, text.into())
@@ -133,10 +134,11 @@ fn a_mistake_in_a_configuration_is_placed_and_named_in_the_readers_language() {
         let refusal = Importer::default().read(vec![File { name: "zoo.cfg".into(), bytes }]).unwrap_err();
         let Refusal::Configuration(ImportError::Invalid(message)) = &refusal else { panic!("{refusal:?}") };
 
-        assert!(refusal.describe(&Texts::load(Lang::En)).ends_with(message), "{message}");
+        assert!(refusal.describe(&Texts::load(Lang::En)).ends_with(&message.to_string()), "{message}");
         assert!(refusal.describe(&Texts::load(Lang::Zh)).contains(chinese), "{message}");
     }
 
-    let missing = Refusal::Configuration(ImportError::Invalid("zoo.cfg: initLimit is missing: add it".into()));
+    let missing = Invalid::Missing { file: "zoo.cfg".into(), key: "initLimit".into(), what: "add it".into() };
+    let missing = Refusal::Configuration(ImportError::Invalid(missing));
     assert!(missing.describe(&Texts::load(Lang::Zh)).contains("zoo.cfg 缺少 initLimit。"));
 }

@@ -216,7 +216,7 @@ mod tests {
     use zebu_core::explore::{Exploration, Options};
     use zebu_core::sim::deployment::Preset;
 
-    /// The released error names the option with a string, which the compiler can't check.
+    /// The error names the option with a string, which the compiler can't check.
     #[test]
     fn an_option_that_is_out_of_range_is_named_in_the_readers_language() {
         type Change = fn(&mut Options);
