@@ -26,7 +26,7 @@ impl PeerState {
     }
 
     /// What is known about the sender after this notification.
-    fn describe_peer(&self, received: &ReceivedNotification, now: Instant) -> PeerInfo {
+    pub(super) fn describe_peer(&self, received: &ReceivedNotification, now: Instant) -> PeerInfo {
         let ReceivedNotification { from, notification, is_fresh } = received;
         let before = self.peers.get(from);
         let (lineage, config) = Lineage::detach(&notification.config);

@@ -7,9 +7,11 @@ use crate::effect::Effects;
 use crate::id::{ConnId, ServerId, Zxid};
 use crate::lineage::Lineage;
 use crate::time::{Instant, Now};
-use crate::wire::notification::Vote;
+use crate::wire::notification::{Notification, ServerState, VERSION, Vote};
+use crate::zab::election::ReceivedNotification;
 use crate::zab::leader::Leader;
 use crate::zab::learner::Learner;
+use crate::zab::state::peer_info::PeerInfo;
 use crate::zab::{Peer, PeerEvent, Role, StateMachine};
 use alloc::vec::Vec;
 
@@ -41,10 +43,25 @@ impl Peer {
         if !matches!(self.role, Role::Looking(_)) {
             return;
         }
+        if vote.leader != self.state.config.id {
+            self.assume_leader(vote, now.mono);
+        }
         self.final_vote = vote;
         self.with_context(now, fx, machine, |peer, cx| peer.start_role(vote.leader, cx));
         // It will hear no notification, so it would take all other servers for gone.
         self.patience = None;
+    }
+
+    /// A learner only follows a leader of which it has had a notification.
+    fn assume_leader(&mut self, vote: Vote, now: Instant) {
+        let config = self.state.members.committed.text();
+        let notification =
+            Notification { state: ServerState::Leading, vote, round: self.round, version: VERSION, config };
+        let received = ReceivedNotification { from: vote.leader, notification, is_fresh: true };
+
+        // It doesn't count as heard, so that this server's own election never acts on it.
+        let info = PeerInfo { heard_at: None, ..self.state.describe_peer(&received, now) };
+        self.state.peers.insert(vote.leader, info);
     }
 
     /// Takes the place of [`Peer::begin`].
