@@ -678,7 +678,7 @@ fn a_new_voter_replaces_one_of_two_but_not_two_of_three() {
 fn a_server_that_has_exited_after_a_failed_sync_joins_again() {
     for pause_ms in (0..350).step_by(5) {
         let mut script = Script::new(json!({}));
-        script.operate(THREE, json!("keep-manifest")).start_with(THREE, THREE).write(THREE);
+        script.start_with(THREE, THREE).write(THREE);
         connect(&mut script, 3).run(pause_ms).press(ask("create /before")).run(100);
 
         script.press(json!({ "trouble": { "disk-full": { "server": 1, "full": true } } }));

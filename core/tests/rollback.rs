@@ -15,7 +15,7 @@ const AT_REST_MS: u32 = 2 * REPORT_MS;
 /// An ensemble of real servers after one write.
 fn running(voters: &[u8]) -> Script {
     let mut script = Script::new(json!({}));
-    script.operate(voters, json!("keep-manifest")).start_with(voters, voters).write(voters);
+    script.start_with(voters, voters).write(voters);
     script
 }
 
@@ -126,7 +126,7 @@ fn a_member_that_is_behind_its_floor_votes_once_its_data_is_accepted() {
 #[test]
 fn a_standalone_server_that_is_behind_its_floor_does_not_start() {
     let mut script = Script::new(json!({}));
-    script.operate(&[1], json!("keep-manifest")).operate(&[1], json!("standalone")).start(&[1]).write(&[1]);
+    script.operate(&[1], json!("standalone")).start(&[1]).write(&[1]);
     script.run(AT_REST_MS).stop(&[1]).operate(&[1], json!({ "cut-log": 1 }));
     script.start(&[1]).run(10_000).expect(none_serves(&[1])).play();
 }
@@ -144,7 +144,7 @@ fn a_member_of_three_goes_on_alone_only_when_the_operator_accepts_that() {
 fn an_only_voter_from_before_the_growth_stops_when_the_others_reach_it() {
     for reconfig in [false, true] {
         let mut script = Script::new(json!({ "reconfig": reconfig }));
-        script.operate(THREE, json!("keep-manifest")).start_with(&[1], &[1]).write(&[1]).run(REPORT_MS);
+        script.start_with(&[1], &[1]).write(&[1]).run(REPORT_MS);
         script.stop(&[1]).operate(&[1], json!("copy-directory"));
         if reconfig {
             script.start(&[1]).operate(&[2, 3], json!({ "configure": { "voters": [1], "observers": [2, 3] } }));

@@ -55,17 +55,12 @@ impl Options {
     /// Whether a server ends its wait for a better vote as soon as none can come (`Config::skip_finalize_wait`). A real
     /// server does. Sweeps also test the value that other drivers may choose.
     pub fn settles_early(&self) -> bool {
-        self.spec.settles_early || self.sweep().is_none()
+        self.spec.settles_early || !self.is_sweep()
     }
 
-    /// Whether all servers keep a manifest and report their positions. That would change the events of saved runs.
-    pub fn has_manifests(&self) -> bool {
-        self.sweep().is_some_and(|sweep| sweep.manifests)
-    }
-
-    /// Whether servers store their lineage every few seconds while there are new commits, as a real server does.
-    pub fn stores_lineage_by_time(&self) -> bool {
-        self.sweep().is_none()
+    /// Whether this world runs a seed of a sweep. Nobody watches it, and it tries all that may happen to a real server.
+    pub fn is_sweep(&self) -> bool {
+        self.sweep().is_some()
     }
 
     /// The deployment that this world simulates.
@@ -106,10 +101,9 @@ impl Options {
     }
 
     /// Whether a server writes its snapshots from the tree in its memory. Otherwise a new snapshot is computed from the
-    /// last snapshot and the log on its disk. Saved runs without these options have the second kind, and must repeat
-    /// exactly.
+    /// last snapshot and the log on its disk, which takes no steps that a viewer would have to wait for.
     pub fn snapshots_from_memory(&self) -> bool {
-        self.spec.history_from_disk || self.sweep().is_some()
+        self.spec.history_from_disk || self.is_sweep()
     }
 
     /// The bytes that a snapshot has besides the simulated znodes.

@@ -247,9 +247,6 @@ pub struct SweepSpec {
     /// lack this field.
     #[serde(skip_serializing_if = "core::ops::Not::not")]
     pub(crate) varied: bool,
-    /// Servers keep manifests and report their positions. Links to the lab from version 0.3.0 lack this field.
-    #[serde(skip_serializing_if = "core::ops::Not::not")]
-    pub(crate) manifests: bool,
     /// The `group.N` and `weight.N` lines that the seed has drawn.
     #[serde(skip)]
     pub(crate) hierarchy: String,

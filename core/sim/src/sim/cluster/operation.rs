@@ -125,7 +125,7 @@ impl Cluster {
                 process.disk.media.lineage = Lineage::default();
                 process.disk.media.manifest = None;
             }
-            Operation::KeepManifest => process.keeps_manifest = true,
+            Operation::KeepManifest => {}
             Operation::Accept => {
                 let is_alone = process.is_configured_alone();
                 process.disk.media.accept(process.rng.next_u64(), is_alone);

@@ -60,7 +60,7 @@ pub enum Operation {
     Sync,
     /// Move a client to this server, with its session, even across a partition. The server may be running.
     TakeClient(ClientId),
-    /// From now on it keeps a manifest and tells the other voters how far it has come, as a real server does.
+    /// Changes nothing, because every server keeps a manifest. Scenario files of 0.4.0 may have it.
     KeepManifest,
     /// Accept its data as it is, as `zebu data accept` does.
     Accept,

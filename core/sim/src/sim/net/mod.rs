@@ -311,6 +311,14 @@ impl Net {
         self.link(from, to).cut_since.is_some() || self.topology.is_cut(from, to)
     }
 
+    /// Whether a message that `sender` sends on a connection now would reach the other end.
+    pub fn carries(&self, conn: u64, sender: Place) -> bool {
+        self.conns.get(&conn).is_some_and(|conn| {
+            let end = conn.receiving_end(sender);
+            conn.listens(end) && !conn.lossy[usize::from(end)] && !self.is_cut(sender, conn.other_end(sender))
+        })
+    }
+
     /// Whether neither direction of a link is cut.
     pub fn passes_both_ways(&self, a: Place, b: Place) -> bool {
         !self.is_cut(a, b) && !self.is_cut(b, a)

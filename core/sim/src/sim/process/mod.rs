@@ -104,12 +104,10 @@ pub(crate) struct Process {
     pub runs_apache: bool,
     /// That election, while the process runs. It takes the place of the server's own.
     pub apache_election: Option<ApacheElection>,
-    /// Whether it keeps a manifest and reports its position.
-    pub keeps_manifest: bool,
-    /// From this time on, new commits are a reason to store the lineage again. `None` if they never are (see
-    /// `Options::stores_lineage_by_time`). Then, and with a manifest, chance decides whether the lineage is stored when
-    /// the process ends.
-    pub lineage_due: Option<Instant>,
+    /// The position reports of the current step, with their receivers (see `servers/election_port/reports.rs`).
+    pub position_reports: Vec<(ServerId, Notification)>,
+    /// From this time on, new commits are a reason to store the lineage again.
+    pub lineage_due: Instant,
     /// The last committed zxid when `store_changed_lineage` last stored the lineage.
     lineage_commit: Zxid,
     /// For a stepwise server (see `net/stepwise.rs`): the scenario has asked for the running sync to end.
@@ -197,8 +195,8 @@ impl Process {
             setup: Setup::World,
             runs_apache: false,
             apache_election: None,
-            keeps_manifest: false,
-            lineage_due: None,
+            position_reports: Vec::new(),
+            lineage_due: Instant::ZERO,
             lineage_commit: Zxid::ZERO,
             may_sync: false,
             stored_lineage: 0,
@@ -288,15 +286,13 @@ impl Process {
         let Some(peer) = self.server.as_ref().map(Server::peer) else { return };
         let committed = peer.state().history.committed();
         let has_new_version = peer.lineage_version() != self.stored_lineage;
-        let are_commits_due = self.lineage_due.is_some_and(|due| due <= now) && committed != self.lineage_commit;
+        let are_commits_due = self.lineage_due <= now && committed != self.lineage_commit;
         if !has_new_version && !are_commits_due {
             return;
         }
 
         self.lineage_commit = committed;
-        if let Some(due) = &mut self.lineage_due {
-            *due = now + LINEAGE_INTERVAL;
-        }
+        self.lineage_due = now + LINEAGE_INTERVAL;
         self.store_lineage();
     }
 
@@ -313,16 +309,15 @@ impl Process {
         }
     }
 
+    /// A real server stores its lineage when it is stopped, but not when it crashes. This lets chance decide.
+    pub fn store_lineage_by_chance(&mut self) {
+        if self.lineage_version() != 0 && self.rng.below(2) == 0 {
+            self.store_lineage();
+        }
+    }
+
     /// The process ends and loses its memory.
     pub fn forget(&mut self) {
-        // A real server stores its lineage when it is stopped, but not when it crashes. Sweeps try both.
-        let tries_both = self.lineage_due.is_none() || self.keeps_manifest;
-        if tries_both && self.lineage_version() != 0 {
-            let stores_it = self.rng.below(2) == 0;
-            if stores_it {
-                self.store_lineage();
-            }
-        }
         self.stored_lineage = 0;
 
         if let Some(server) = self.server.take() {

@@ -29,6 +29,9 @@ impl ServerDriver<'_> {
         if self.has_acknowledged_early() || !self.process().has_room_for_sync() {
             self.process_mut().disk.lose_tail = true;
         }
+        if self.cx.options.is_sweep() {
+            self.process_mut().store_lineage_by_chance();
+        }
         self.process_mut().forget();
 
         let loss = self.crash_disk(crash);

@@ -68,6 +68,7 @@ impl ServerDriver<'_> {
         self.cx.checks.check_server(self.index, self.processes, has_served);
         self.cx.pass_commits_to_model();
         self.cx.report_violations();
+        self.deliver_position_reports();
     }
 
     /// The next waiting input. When none is left, a measurement of disk and memory may give one more.

@@ -46,9 +46,6 @@ impl ServerDriver<'_> {
     fn start_or_resume(&mut self, resumption: Option<&Resumption>) {
         let server = self.id();
         let config = self.processes.config_of(&self.cx.options, self.index);
-        if self.cx.options.has_manifests() && !self.process().runs_apache {
-            self.process_mut().keeps_manifest = true;
-        }
         let recovered = match self.recover(&config) {
             Ok(Some(recovered)) => recovered,
             Ok(None) => {
@@ -114,16 +111,14 @@ impl ServerDriver<'_> {
             server.offer_disk(snapshot);
             server.offer_snapshot_streams();
         }
-        if process.keeps_manifest {
-            server.enable_position_reports();
-        }
         if process.runs_apache {
             process.apache_election = Some(ApacheElection::start(&server, now, fx));
+        } else {
+            server.enable_position_reports();
         }
 
         process.server = Some(server);
-        let stores_by_time = options.stores_lineage_by_time() || process.keeps_manifest;
-        process.lineage_due = stores_by_time.then_some(self.cx.now);
+        process.lineage_due = self.cx.now;
         // The others must not learn the id of a new disk before it is stored.
         process.store_changed_lineage(self.cx.now);
     }

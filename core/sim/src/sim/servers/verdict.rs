@@ -9,7 +9,7 @@ use zebu_protocol::disk_integrity::DiskIntegrity;
 use zebu_protocol::id::Zxid;
 use zebu_protocol::recovery::manifest::{Manifest, RecordedEpoch, State};
 use zebu_protocol::recovery::verdict::{
-    Company, EmptyStart, EpochFile, Epochs, Findings, Folder, History, Load, Records, Starter, Verdict, judge,
+    Company, EmptyStart, EpochFile, Epochs, Findings, Folder, Load, Records, Starter, Verdict, judge,
 };
 
 /// How a server starts, once the verdict has been carried out.
@@ -32,7 +32,7 @@ impl ServerDriver<'_> {
         let history = self.read_history()?;
 
         let process = &mut self.processes[self.index];
-        let findings = Findings { records: records(process, newest_snapshot, history), history };
+        let findings = Findings { records: records(process, newest_snapshot), history };
         let starter = Starter {
             id: Some(process.id),
             company: company(process, config),
@@ -49,9 +49,7 @@ impl ServerDriver<'_> {
             Verdict::Repair(repair) => {
                 let media = &mut process.disk.media;
                 media.lost_data = true;
-                if process.keeps_manifest {
-                    media.manifest.get_or_insert_default();
-                }
+                media.manifest.get_or_insert_default();
                 Ok(Beginning::WithoutData(repair.integrity))
             }
             Verdict::Clear => {
@@ -64,9 +62,6 @@ impl ServerDriver<'_> {
 
     fn load(&mut self, load: Load) {
         let process = &mut self.processes[self.index];
-        if !process.keeps_manifest {
-            return;
-        }
         let media = &mut process.disk.media;
         let last = media.last();
         media.manifest.get_or_insert_default().required.list(last);
@@ -85,8 +80,7 @@ impl ServerDriver<'_> {
 }
 
 fn company(process: &Process, config: &Config) -> Company {
-    // In saved runs, a standalone server starts with damaged files too.
-    if process.setup == Setup::Standalone && process.keeps_manifest {
+    if process.setup == Setup::Standalone {
         Company::Standalone
     } else if config.ensemble.voters().any(|voter| voter != process.id) {
         Company::OtherVoters
@@ -96,27 +90,19 @@ fn company(process: &Process, config: &Config) -> Company {
 }
 
 /// The manifest and the epoch files. A simulated server has one directory, and its epoch files are never damaged.
-fn records(process: &Process, newest_snapshot: Zxid, history: History) -> Records {
+fn records(process: &Process, newest_snapshot: Zxid) -> Records {
     let media = &process.disk.media;
-    let mut manifest = Manifest { state: state(media), ..Manifest::default() };
-
-    let mut accepted = media.accepted;
-    if process.keeps_manifest {
-        manifest.required = media.manifest.as_ref().map(|kept| kept.required.clone());
-        manifest.lineage = media.lineage.clone();
-    } else {
-        // A planted bug may leave epochs that contradict each other or the log. Saved runs go on with those.
-        let last = match history {
-            History::Readable(history) => history.last,
-            History::Unreadable(survey) => survey.known,
-        };
-        accepted = accepted.max(media.current).max(last.epoch());
-    }
-
-    let accepted = RecordedEpoch { epoch: accepted, file: None };
+    let accepted = RecordedEpoch { epoch: media.accepted, file: None };
     let current = RecordedEpoch { epoch: media.current, file: None };
     Records {
-        manifest: Manifest { accepted: Some(accepted), current: Some(current), ..manifest },
+        manifest: Manifest {
+            state: state(media),
+            required: media.manifest.as_ref().map(|kept| kept.required.clone()),
+            lineage: media.lineage.clone(),
+            accepted: Some(accepted),
+            current: Some(current),
+            ..Manifest::default()
+        },
         data: Folder { newest_snapshot: Some(newest_snapshot), ..Folder::default() },
         log: None,
         accepted: EpochFile::Valid(accepted),

@@ -68,9 +68,7 @@ impl Sweep {
         let fixed_size = servers.is_some();
         let failures = self.failures.bits();
         let varied = self.failures != FailureModes::OPERATOR;
-        let manifests = true;
-        let sweep =
-            SweepSpec { fixed_size, model, local_sessions, varied, manifests, failures, ..SweepSpec::default() };
+        let sweep = SweepSpec { fixed_size, model, local_sessions, varied, failures, ..SweepSpec::default() };
 
         let usual = WorldSpec::default();
         let servers = servers.unwrap_or(usual.servers);

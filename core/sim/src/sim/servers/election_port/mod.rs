@@ -1,5 +1,6 @@
 //! The election port of simulated servers: one connection to each other server, over which notifications go.
 
+mod reports;
 mod upkeep;
 
 use crate::sim::net::{ConnKind, Payload};
@@ -27,6 +28,10 @@ impl ServerDriver<'_> {
     pub(super) fn notify(&mut self, to: ServerId, note: Notification) {
         if self.cx.options.spec.fidelity == Fidelity::Bytes {
             self.check_notification(&note);
+        }
+        if self.passes_unseen(to, &note) {
+            self.process_mut().position_reports.push((to, note));
+            return;
         }
         self.apply_keepalive(to);
 

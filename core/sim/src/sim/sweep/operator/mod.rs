@@ -64,10 +64,9 @@ pub(super) struct Operator {
 
 impl Operator {
     pub fn draw(spec: &WorldSpec) -> Operator {
-        let manifests = spec.sweep.as_ref().is_some_and(|sweep| sweep.manifests);
         Operator {
             rng: Rng::new(spec.seed).fork(sweep_streams::OPERATOR),
-            steps: plan::draw(spec.seed, spec.reconfig, manifests).into(),
+            steps: plan::draw(spec.seed, spec.reconfig).into(),
             began: Instant::ZERO,
             committed: Zxid::ZERO,
             has_asked: false,

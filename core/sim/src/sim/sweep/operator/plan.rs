@@ -40,13 +40,11 @@ pub(super) enum PlanStep {
     ShortenLog(ServerId),
 }
 
-/// Draws the steps of a seed. With `reconfig`, members change by that request, otherwise by rolling restarts. With
-/// `manifests`, there are also losses that only a manifest shows.
-pub(super) fn draw(seed: u64, reconfig: bool, manifests: bool) -> Vec<PlanStep> {
+/// Draws the steps of a seed. With `reconfig`, members change by that request, otherwise by rolling restarts.
+pub(super) fn draw(seed: u64, reconfig: bool) -> Vec<PlanStep> {
     let mut plan = Planner {
         rng: Rng::new(seed).fork(sweep_streams::OPERATOR_PLAN),
         reconfig,
-        manifests,
         members: MemberList::default(),
         lists: BTreeMap::new(),
         running: BTreeSet::new(),
@@ -55,9 +53,8 @@ pub(super) fn draw(seed: u64, reconfig: bool, manifests: bool) -> Vec<PlanStep> 
     };
     plan.found();
 
-    let choices = if manifests { 13 } else { 10 };
     for _ in 0..plan.rng.between(1, 3) {
-        match plan.rng.below(choices) {
+        match plan.rng.below(13) {
             0 => plan.restore(),
             _ if plan.members.voters.len() < 3 => plan.change_members(),
             1 | 2 => plan.foreign_directory(),
@@ -80,7 +77,6 @@ pub(super) fn draw(seed: u64, reconfig: bool, manifests: bool) -> Vec<PlanStep> 
 struct Planner {
     rng: Rng,
     reconfig: bool,
-    manifests: bool,
     members: MemberList,
     /// What the operator last wrote into each server's configuration.
     lists: BTreeMap<ServerId, MemberList>,
@@ -430,7 +426,7 @@ impl Planner {
         let standalone = is_edited_to_one && self.rng.below(2) == 0;
         self.operate(server, if standalone { Operation::Standalone } else { Operation::Configure(list.clone()) });
         // Otherwise a server whose manifest remembers other members would take their lack for a mistake.
-        if is_edited_to_one && self.was_replicated && self.manifests {
+        if is_edited_to_one && self.was_replicated {
             self.operate(server, Operation::Accept);
         }
         self.lists.insert(server, list);
