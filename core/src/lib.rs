@@ -188,7 +188,5 @@ pub use zebu_protocol::{collections, rng, state_hash};
 #[cfg(feature = "checkpoint")]
 #[doc(inline)]
 pub use zebu_sim::exhaustive;
-#[doc(hidden)]
-pub use zebu_sim::typed;
 #[doc(inline)]
 pub use zebu_sim::{compare, explore, scenario, shrink, sim, stream};

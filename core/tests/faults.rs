@@ -48,7 +48,7 @@ fn act(world: &mut World, id: u64, act: MessageAct) -> Result<(), CommandError> 
 /// Runs until a message of this kind is in flight.
 fn fly(world: &mut World, kind: &str) -> Flight {
     for _ in 0..2000 {
-        if let Some(flight) = world.flights().into_iter().find(|f| f.kind == kind) {
+        if let Some(flight) = world.flights().into_iter().find(|f| f.message.kind.name() == kind) {
             return flight;
         }
         world.step().expect("something happens");
@@ -81,8 +81,8 @@ fn a_held_message_holds_all_later_ones_and_their_order_stays() {
     let kinds: Vec<String> = run(&mut world, 100)
         .iter()
         .filter_map(|r| match &r.event {
-            TraceEvent::Delivered { from, to, kind, .. } if *from == first.from && *to == first.to => {
-                Some(kind.clone())
+            TraceEvent::Delivered { from, to, message, .. } if *from == first.from && *to == first.to => {
+                Some(message.kind.name().to_string())
             }
             _ => None,
         })
@@ -99,8 +99,8 @@ fn delivering_a_message_now_keeps_the_order_of_its_connection() {
     ask(&mut world, "create /b 1");
     let proposals = |world: &World| -> Vec<Flight> {
         let all = world.flights();
-        let to = all.iter().find(|f| f.kind == "PROPOSAL").map(|f| f.to);
-        all.into_iter().filter(|f| f.kind == "PROPOSAL" && Some(f.to) == to).collect()
+        let to = all.iter().find(|f| f.message.kind.name() == "PROPOSAL").map(|f| f.to);
+        all.into_iter().filter(|f| f.message.kind.name() == "PROPOSAL" && Some(f.to) == to).collect()
     };
     while proposals(&world).len() < 2 {
         world.step().unwrap();
@@ -381,7 +381,7 @@ fn upcoming_events_are_listed_in_the_order_in_which_they_happen() {
         let coming = world.upcoming(8);
         assert!((1..=8).contains(&coming.len()));
         assert!(coming.windows(2).all(|w| w[0].event.at <= w[1].event.at));
-        assert_eq!(Some(&coming[0].event), world.view().next.as_ref());
+        assert_eq!(Some(&coming[0]), world.view().next.as_ref());
         let stepped = world.step().unwrap();
         assert_eq!((stepped.at, stepped.place), (coming[0].event.at, coming[0].event.place));
     }

@@ -104,7 +104,7 @@ impl Run {
             for record in self.world.trace() {
                 match record.event {
                     TraceEvent::Recipe { client, recipe, path, what } => self.told(client, recipe, &path, what),
-                    TraceEvent::Asked { client, line, .. } if line.starts_with("create /both/") => {
+                    TraceEvent::Asked { client, request, .. } if request.line.starts_with("create /both/") => {
                         self.arrived.insert(client);
                     }
                     _ => {}

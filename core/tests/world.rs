@@ -79,7 +79,7 @@ fn a_step_is_one_event_which_was_announced_before() {
             700 => world.command(&Command::Kill { server: s(3) }).unwrap(),
             _ => {}
         }
-        let next = world.view().next.expect("something is due");
+        let next = world.view().next.expect("something is due").event;
         assert_eq!(Some(next.at), world.next_event_time());
         let stepped = world.step().expect("something happens");
         assert_eq!(world.events(), number);
@@ -127,7 +127,8 @@ fn a_write_through_one_server_is_visible_on_all() {
     world.run_until(after(4000));
     let view = world.view();
     let answers: Vec<_> =
-        view.clients[0].transcript.iter().map(|t| (t.answer.as_deref().unwrap_or(""), t.failed)).collect();
+        view.clients[0].transcript.iter().map(|t| (t.response_text().unwrap_or_default(), t.has_failed())).collect();
+    let answers: Vec<_> = answers.iter().map(|(text, has_failed)| (text.as_str(), *has_failed)).collect();
     assert_eq!(answers[0], ("/x", false));
     assert_eq!(answers[1], ("/x/n0000000000", false));
     assert!(answers[2].0.starts_with("version 1,") && !answers[2].1, "{answers:?}");
@@ -138,7 +139,7 @@ fn a_write_through_one_server_is_visible_on_all() {
         assert_eq!((x.data.as_str(), x.version), ("two", 1), "at server {}", server.id);
         assert_eq!(server.tree_digest, view.servers[0].tree_digest);
         assert!(server.log.iter().all(|cell| cell.synced && cell.committed));
-        assert!(server.log.iter().any(|cell| cell.label == "/x=one"), "{:?}", server.log);
+        assert!(server.log.iter().any(|cell| cell.transaction.label() == "/x=one"), "{:?}", server.log);
     }
 }
 

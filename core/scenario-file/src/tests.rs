@@ -132,7 +132,8 @@ fn bundled_scenarios_have_no_warnings_and_send_only_known_messages() {
         let mut player = Player::of(file.run);
         player.run_to_end().unwrap();
         for record in player.trace() {
-            if let TraceEvent::Sent { kind, .. } = record.event {
+            if let TraceEvent::Sent { message, .. } = record.event {
+                let kind = message.kind.name().to_string();
                 assert!(known.contains(&kind.as_str()), "{kind}");
             }
         }

@@ -30,6 +30,3 @@ pub mod shrink;
 #[cfg(feature = "simulator")]
 pub mod sim;
 pub mod stream;
-#[cfg(feature = "simulator")]
-#[doc(hidden)]
-pub use sim::typed;

@@ -1,4 +1,4 @@
-//! The clients of a simulation or of the demo, as the lab shows them.
+//! The clients of the demo, as its stream reports them.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -23,7 +23,7 @@ impl core::fmt::Display for ClientId {
 
 /// One client.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ClientView {
+pub struct ReportedClient {
     /// Its name.
     pub id: ClientId,
     /// The server that it is connected to, or tries to reach.
@@ -44,12 +44,12 @@ pub struct ClientView {
     pub waiting: Option<String>,
     /// Its last requests and events, newest last.
     #[serde(rename = "talk")]
-    pub transcript: Vec<TranscriptEntry>,
+    pub transcript: Vec<TranscriptLine>,
 }
 
 /// A request with its response, or a watch event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TranscriptEntry {
+pub struct TranscriptLine {
     /// The request as typed, or the event.
     pub line: String,
     /// The response in words; `None` while it is pending.

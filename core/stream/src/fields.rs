@@ -1,7 +1,7 @@
 //! The layout of each record. Saved captures depend on it: add new variants with new numbers, and change nothing else.
 
 use crate::annex::{Annex, Observation, Sample, Unread};
-use crate::client::{ClientId, ClientView, TranscriptEntry};
+use crate::client::{ClientId, ReportedClient, TranscriptLine};
 use crate::codec::{Codec, convert, enums, structs};
 use crate::origin::{Origin, OriginServer};
 use crate::record::{Header, Item, Record, ServerMessage, ServerState, ServerStep, Source, Summary, Traffic};
@@ -41,8 +41,8 @@ structs! {
     Traffic { sent, commits, commit_us, sync_us }
     ServerMessage { peer, kind, label, epoch, reply, heartbeat }
     Excess { of, would_be, limit, hard }
-    ClientView { id, server, connected, session, ended, waiting, transcript; paused, cut, recipe }
-    TranscriptEntry { line, answer, failed, event }
+    ReportedClient { id, server, connected, session, ended, waiting, transcript; paused, cut, recipe }
+    TranscriptLine { line, answer, failed, event }
     Origin { servers, tick_ms, init_limit, sync_limit }
     OriginServer { id, kind, accepted, current, snapshot, body, entries, is_down }
     Sample { state, zxid, lag, is_behind, connections, latency_us, znodes, sessions, version }

@@ -13,16 +13,13 @@ mod codec;
 mod fields;
 mod flights;
 mod format;
-#[doc(hidden)]
-pub mod label;
-#[doc(hidden)]
 pub mod message;
 pub mod origin;
 mod record;
 mod settings;
 
 pub use annex::{Annex, Observation, Presence, Sample, Unread};
-pub use client::{ClientId, ClientView, TranscriptEntry};
+pub use client::{ClientId, ReportedClient, TranscriptLine};
 pub use flights::{Flights, InFlight};
 pub use format::{Decoder, FormatError, VERSION, begin};
 pub use record::{

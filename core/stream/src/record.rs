@@ -1,8 +1,7 @@
 //! The records of an event stream.
 
 use crate::annex::Annex;
-use crate::client::{ClientId, ClientView};
-use crate::label::{self, Described};
+use crate::client::{ClientId, ReportedClient};
 use crate::message::{Message, MessageKind};
 use crate::origin::Origin;
 use crate::settings::Settings;
@@ -149,7 +148,7 @@ pub enum Item {
     /// The links that the demo has cut, by direction, and the command that changed them, as JSON.
     Links { cut: Vec<(ServerId, ServerId)>, command: String },
     /// The state of one of the demo's clients.
-    Client(Box<ClientView>),
+    Client(Box<ReportedClient>),
     /// Such a client sent a request.
     Asked { client: ClientId, server: Option<ServerId>, line: String },
     /// It got a response, with the code of the error if there was one.
@@ -225,26 +224,33 @@ pub struct ServerMessage {
 impl ServerMessage {
     /// Describes a packet of a quorum connection.
     pub fn of_packet(peer: ServerId, packet: &PeerMsg) -> ServerMessage {
-        ServerMessage::new(peer, label::packet(packet))
+        ServerMessage::new(peer, &Message::of_packet(packet))
     }
 
     /// Describes a notification.
     pub fn of_vote(peer: ServerId, notification: &Notification) -> ServerMessage {
-        ServerMessage::new(peer, label::vote(notification))
+        ServerMessage::new(peer, &Message::of_vote(notification))
     }
 
-    fn new(peer: ServerId, Described { kind, label, epoch, reply, heartbeat }: Described) -> ServerMessage {
-        ServerMessage { peer, kind, label, epoch, reply, heartbeat }
+    fn new(peer: ServerId, message: &Message) -> ServerMessage {
+        ServerMessage {
+            peer,
+            kind: message.kind.name().into(),
+            label: message.subject.label(),
+            epoch: message.epoch,
+            reply: message.is_reply,
+            heartbeat: message.is_heartbeat,
+        }
     }
 
-    #[doc(hidden)]
-    pub fn typed(&self) -> Message {
-        let message = Message::reported(self.typed_kind(), &self.label);
+    /// The message, as far as these words tell it.
+    pub fn message(&self) -> Message {
+        let message = Message::reported(self.message_kind(), &self.label);
         Message { epoch: self.epoch, is_reply: self.reply, is_heartbeat: self.heartbeat, ..message }
     }
 
-    #[doc(hidden)]
-    pub fn typed_kind(&self) -> MessageKind {
+    /// The kind that `kind` names.
+    pub fn message_kind(&self) -> MessageKind {
         MessageKind::named(&self.kind)
     }
 
@@ -255,7 +261,7 @@ impl ServerMessage {
 
     /// Whether a server sends equal messages again and again.
     pub fn repeats(&self) -> bool {
-        self.heartbeat || self.typed_kind() == MessageKind::Vote
+        self.heartbeat || self.message_kind() == MessageKind::Vote
     }
 }
 

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::fault::{Fault, MessageAct};
-use zebu_core::typed::view::{Flight, Place};
+use zebu_core::sim::view::{Flight, Place};
 
 type Holds = fn(&State) -> bool;
 

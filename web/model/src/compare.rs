@@ -10,10 +10,10 @@ use zebu_core::compare::{RequestOutcome, SAME_CRASH, WriteCost};
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::ClientId;
 use zebu_core::sim::spec::Protocol;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::protocol::Stage;
+use zebu_core::stream::message::ClientResponse;
 use zebu_core::time::Instant;
-use zebu_core::typed::message::ClientResponse;
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::protocol::Stage;
 
 /// Simulated microseconds in a second of playback time, while messages fly and while nothing but heartbeats does.
 const PACE: (f64, f64) = (14_000.0, 900_000.0);

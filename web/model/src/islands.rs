@@ -6,8 +6,8 @@ use zebu_core::config::MemberKind;
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::protocol_event::PhaseName;
 use zebu_core::sim::islands;
-use zebu_core::typed::view::protocol::Role;
-use zebu_core::typed::view::{DisplayState, ServerView, WorldView};
+use zebu_core::sim::view::protocol::Role;
+use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
 
 /// The servers of each island, in order of id. A stopped server doesn't connect two islands.
 pub fn of(view: &WorldView) -> Vec<Vec<ServerId>> {

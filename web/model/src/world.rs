@@ -5,15 +5,15 @@ use zebu_core::config::Ensemble;
 use zebu_core::id::ServerId;
 use zebu_core::sim::fault::ActiveFaults;
 use zebu_core::sim::load::Obstacle;
+use zebu_core::sim::trace::TraceRecord;
+use zebu_core::sim::view::TransactionCache;
+use zebu_core::sim::view::Upcoming;
+use zebu_core::sim::view::data::WatchDetails;
+use zebu_core::sim::view::{Flight, WorldView};
 use zebu_core::sim::{self, WorldSpec};
 use zebu_core::stream::Mirror;
 use zebu_core::time::Instant;
 use zebu_core::tree::Tree;
-use zebu_core::typed::trace::TraceRecord;
-use zebu_core::typed::view::TransactionCache;
-use zebu_core::typed::view::Upcoming;
-use zebu_core::typed::view::data::WatchDetails;
-use zebu_core::typed::view::{Flight, WorldView};
 
 /// An ensemble at one moment. The methods are described at [`AnyWorld`].
 pub trait World {
@@ -106,10 +106,10 @@ impl World for AnyWorld {
         self.leader()
     }
     fn view_with(&self, flights: Vec<Flight>, cache: &mut TransactionCache) -> WorldView {
-        self.typed_view(flights, cache)
+        self.view_with(flights, cache)
     }
     fn flights_from(&self, known: Vec<Flight>) -> Vec<Flight> {
-        self.typed_flights(&known)
+        self.flights_from(&known)
     }
     fn tree(&self, server: ServerId) -> Option<&Tree> {
         self.zookeeper()?.tree(server)
@@ -124,7 +124,7 @@ impl World for AnyWorld {
         self.violated()
     }
     fn upcoming(&self, most: usize) -> Vec<Upcoming> {
-        self.typed_upcoming(most)
+        self.upcoming(most)
     }
     fn active_faults(&self) -> ActiveFaults {
         self.active_faults()

@@ -17,7 +17,7 @@ use yew::prelude::*;
 use zebu_core::config::MemberKind;
 use zebu_core::id::{ServerId, SessionId};
 use zebu_core::sim::check::Rule;
-use zebu_core::typed::trace::TraceEvent;
+use zebu_core::sim::trace::TraceEvent;
 use zebu_lab_model::action::{Action, Panel};
 use zebu_lab_model::forms::inspector::{Inspected, Totals};
 use zebu_lab_model::history::axis::Axis;
@@ -199,7 +199,7 @@ impl App {
     }
 
     /// Messages that are listed: none during playback, since nobody could press one.
-    pub(super) fn messages(&self) -> Vec<zebu_core::typed::view::Flight> {
+    pub(super) fn messages(&self) -> Vec<zebu_core::sim::view::Flight> {
         let s = &self.state;
         if s.player().is_playing() {
             return Vec::new();

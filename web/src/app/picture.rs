@@ -14,7 +14,7 @@ use std::rc::Rc;
 use web_sys::Element;
 use yew::prelude::*;
 use zebu_core::id::ServerId;
-use zebu_core::typed::view::Place;
+use zebu_core::sim::view::Place;
 use zebu_lab_model::action::{Action, Target, View};
 use zebu_lab_model::drawing::{Drawing, point};
 use zebu_lab_model::follow::Thread;

@@ -20,7 +20,7 @@ pub mod term;
 use crate::browser::appearance;
 use yew::prelude::*;
 use zebu_core::sim::command::Command;
-use zebu_core::typed::view::DisplayState;
+use zebu_core::sim::view::DisplayState;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::action::view_options::ViewOptions;
 use zebu_lab_model::texts::{Key, Texts};

@@ -2,12 +2,10 @@
 
 use crate::compare;
 use crate::sim::command::Command;
-use crate::sim::fault::{ActiveFaults, Upcoming};
+use crate::sim::fault::ActiveFaults;
 use crate::sim::timed_fault::{FaultChange, TimedFaultError};
 use crate::sim::trace::TraceRecord;
-use crate::sim::typed;
-use crate::sim::typed::view::TransactionCache;
-use crate::sim::view::{Flight, WorldView};
+use crate::sim::view::{Flight, TransactionCache, Upcoming, WorldView};
 use crate::sim::{self, CommandError, Stepped, WorldSpec};
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -33,35 +31,6 @@ macro_rules! either {
             AnyWorld::Compared($world) => $call,
         }
     };
-}
-
-#[doc(hidden)]
-impl AnyWorld {
-    pub fn typed_trace(&mut self) -> Vec<typed::trace::TraceRecord> {
-        either!(self, w => w.typed_trace())
-    }
-
-    pub fn typed_view(
-        &self,
-        flights: Vec<typed::view::Flight>,
-        cache: &mut TransactionCache,
-    ) -> typed::view::WorldView {
-        match self {
-            AnyWorld::ZooKeeper(world) => world.typed_view(flights, cache),
-            AnyWorld::Compared(world) => world.typed_view(flights),
-        }
-    }
-
-    pub fn typed_flights(&self, known: &[typed::view::Flight]) -> Vec<typed::view::Flight> {
-        match self {
-            AnyWorld::ZooKeeper(world) => world.typed_flights(known),
-            AnyWorld::Compared(world) => world.typed_flights(),
-        }
-    }
-
-    pub fn typed_upcoming(&self, most: usize) -> Vec<typed::view::Upcoming> {
-        either!(self, w => w.typed_upcoming(most))
-    }
 }
 
 impl AnyWorld {
@@ -195,9 +164,12 @@ impl AnyWorld {
         }
     }
 
-    /// The same as [`AnyWorld::flights`].
-    pub fn flights_from(&self, _known: Vec<Flight>) -> Vec<Flight> {
-        self.flights()
+    /// Like [`AnyWorld::flights`]. The messages in `known`, an earlier result of the same run, are not decoded again.
+    pub fn flights_from(&self, known: &[Flight]) -> Vec<Flight> {
+        match self {
+            AnyWorld::ZooKeeper(world) => world.flights_from(known),
+            AnyWorld::Compared(world) => world.flights(),
+        }
     }
 
     /// The messages in flight, in order of sending.

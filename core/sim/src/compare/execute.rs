@@ -6,7 +6,7 @@ use crate::compare::world::{Actor, Path};
 use crate::sim::CommandError;
 use crate::sim::command::{ClientId, Command, Operation};
 use crate::sim::fault::{Fault, MessageAct};
-use crate::sim::typed::trace::{LossReason, TraceEvent};
+use crate::sim::trace::{LossReason, TraceEvent};
 use crate::sim::view::Place;
 use alloc::vec::Vec;
 use zebu_client::client::command_line;

@@ -2,10 +2,10 @@
 
 use crate::compare::messages::{ModelMessage, RequestId, Write};
 use crate::compare::raft_messages::Entry;
-use crate::sim::typed::step::{ProtocolStep, StepId, StepValue};
-use crate::sim::typed::view::{LogCell, ProtocolFigures};
+use crate::sim::trace::step::{ProtocolStep, StepId, StepValue};
 use crate::sim::view::DisplayState;
 use crate::sim::view::protocol::{Fact, RaftStep, Role, Stage, StepKind};
+use crate::sim::view::{LogCell, ProtocolFigures};
 use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -23,7 +23,7 @@ use zebu_stream::message::ClientResponse;
 #[derive(Clone, Debug)]
 pub(super) struct Answer(pub Arc<ClientResponse>);
 
-/// The digests in saved runs were made from these fields.
+/// The digest of a world has it in words.
 impl Serialize for Answer {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut fields = serializer.serialize_struct("Answer", 3)?;

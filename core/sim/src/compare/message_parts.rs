@@ -1,6 +1,6 @@
 //! The types that the messages of all compared protocols share.
 
-use crate::sim::typed::step::StepValue;
+use crate::sim::trace::step::StepValue;
 use alloc::string::String;
 use core::fmt;
 use serde::Serialize;

@@ -2,7 +2,7 @@
 
 use crate::sim::command::ClientId;
 use crate::sim::view::protocol::Stage;
-use crate::sim::view::{DisplayState, ServerView, WorldView};
+use crate::sim::view::{ClientView, DisplayState, ServerView, WorldView};
 use alloc::string::String;
 use alloc::vec::Vec;
 use zebu_protocol::id::ServerId;
@@ -24,10 +24,10 @@ pub struct RequestOutcome {
 impl RequestOutcome {
     /// The outcome for the last request of `client` and for `path`.
     pub fn of(view: &WorldView, client: ClientId, path: &str) -> RequestOutcome {
-        let last = view.clients.iter().find(|c| c.id == client).and_then(|c| c.transcript.iter().rfind(|t| !t.event));
+        let last = view.clients.iter().find(|c| c.id == client).and_then(ClientView::last_request);
         let up = || view.servers.iter().filter(|s| s.state != DisplayState::Down);
         RequestOutcome {
-            answer: last.and_then(|t| Some((t.answer.clone()?, t.failed))),
+            answer: last.and_then(|t| Some((t.response_text()?, t.has_failed()))),
             waiting: up().filter(|s| waits(s)).map(|s| s.id).collect(),
             values: up().map(|s| (s.id, value(s, path))).collect(),
             broken: view.checks.iter().find_map(|c| Some((c.name.clone(), c.broken.clone()?))),

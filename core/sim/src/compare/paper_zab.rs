@@ -29,7 +29,7 @@ mod view;
 
 use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer};
 use crate::compare::messages::{ModelMessage, RequestId, Write, ZabMsg as Msg, ZabTxn, last_zxid};
-use crate::sim::typed::step::{StepId, StepValue};
+use crate::sim::trace::step::{StepId, StepValue};
 use crate::sim::view::protocol::StepKind;
 use alloc::vec::Vec;
 use serde::Serialize;

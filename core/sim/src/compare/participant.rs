@@ -4,10 +4,10 @@
 use crate::compare::locks::{Rows, Waiter};
 use crate::compare::machine::{CheckedState, MachineView, Output, Timer};
 use crate::compare::messages::{ModelMessage, RequestId, Write};
-use crate::sim::typed::step::{AbortReason, StepValue};
-use crate::sim::typed::view::{LogCell, ProtocolFigures};
+use crate::sim::trace::step::{AbortReason, StepValue};
 use crate::sim::view::DisplayState;
 use crate::sim::view::protocol::{Fact, Role, Stage, StepKind};
+use crate::sim::view::{LogCell, ProtocolFigures};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::sync::Arc;

@@ -8,10 +8,10 @@ use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer}
 use crate::compare::messages::{ModelMessage, PaxosMsg as Msg, RequestId, Write};
 use crate::sim::initial_state::InitialServer;
 use crate::sim::spec::Retry;
-use crate::sim::typed::step::{StepId, StepValue};
-use crate::sim::typed::view::{LogCell, ProtocolFigures};
+use crate::sim::trace::step::{StepId, StepValue};
 use crate::sim::view::DisplayState;
 use crate::sim::view::protocol::{Fact, Role, Stage, StepKind};
+use crate::sim::view::{LogCell, ProtocolFigures};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::sync::Arc;

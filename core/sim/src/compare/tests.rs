@@ -36,7 +36,7 @@ pub(super) fn ask(world: &mut World, client: u32, line: &str) {
 pub(super) fn answer(world: &World, client: u32) -> Option<String> {
     let view = world.view();
     let client = view.clients.into_iter().find(|c| c.id == ClientId(client)).unwrap();
-    client.transcript.last().and_then(|t| t.answer.clone())
+    client.transcript.last().and_then(|t| t.response_text())
 }
 
 fn stages(view: &WorldView) -> Vec<Stage> {

@@ -9,7 +9,7 @@ use crate::compare::locks::Waiter;
 use crate::compare::machine::{CheckedState, Machine, MachineView, Output, Timer};
 use crate::compare::messages::{ModelMessage, RequestId, TwoPhaseMsg as Msg, Write};
 use crate::compare::participant::{Cause, Participant, answer};
-use crate::sim::typed::step::StepValue;
+use crate::sim::trace::step::StepValue;
 use crate::sim::view::protocol::{Stage, StepKind};
 use alloc::vec::Vec;
 use serde::Serialize;

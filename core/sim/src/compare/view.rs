@@ -1,13 +1,11 @@
-//! Making the view of a world of a compared protocol: the same as ZooKeeper's.
+//! Makes the view of a world of a compared protocol: the same as ZooKeeper's.
 
 use crate::compare::machine::MachineView;
 use crate::compare::world::{Next, Process};
 use crate::compare::{self, World, raft};
 use crate::sim::spec::Protocol;
-use crate::sim::typed::released;
-use crate::sim::typed::view::{ClientView, Flight, ProtocolFigures, ServerView, Upcoming, WorldView};
+use crate::sim::view::{ClientView, Flight, ProtocolFigures, ServerView, Upcoming, WorldView};
 use crate::sim::view::{DisplayState, LinkView, NextEvent, Place, ProtocolView, RaftOptions, ServerDetails, ZnodeView};
-use crate::sim::{fault, view};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -20,16 +18,12 @@ use zebu_protocol::time::Instant;
 
 impl World {
     /// The view at this moment.
-    pub fn view(&self) -> view::WorldView {
+    pub fn view(&self) -> WorldView {
         self.view_with(self.flights())
     }
 
     /// The view at this moment, with `flights` that are known already.
-    pub fn view_with(&self, flights: Vec<view::Flight>) -> view::WorldView {
-        view::WorldView { flights, ..self.typed_view(Vec::new()).into() }
-    }
-
-    pub(super) fn typed_view(&self, flights: Vec<Flight>) -> WorldView {
+    pub fn view_with(&self, flights: Vec<Flight>) -> WorldView {
         let mut servers: Vec<ServerView> = self.processes.iter().map(|p| server_view(p, self.now())).collect();
         if let Protocol::Raft { timeout_ms, .. } = self.spec.protocol {
             raft::compare_servers(&mut servers);
@@ -76,11 +70,7 @@ impl World {
     }
 
     /// The messages in flight, in order of sending.
-    pub fn flights(&self) -> Vec<view::Flight> {
-        released(self.typed_flights())
-    }
-
-    pub(super) fn typed_flights(&self) -> Vec<Flight> {
+    pub fn flights(&self) -> Vec<Flight> {
         let flights = self.packets.iter().map(|(id, packet)| Flight {
             id: *id,
             from: packet.from,
@@ -118,11 +108,7 @@ impl World {
     }
 
     /// The next events, at most `most`, as things stand now.
-    pub fn upcoming(&self, most: usize) -> Vec<fault::Upcoming> {
-        released(self.typed_upcoming(most))
-    }
-
-    pub(super) fn typed_upcoming(&self, most: usize) -> Vec<Upcoming> {
+    pub fn upcoming(&self, most: usize) -> Vec<Upcoming> {
         let mut all: Vec<_> = self.coming().collect();
         order::sort(&mut all);
         all.into_iter().take(most).filter_map(|(at, next)| self.event(at, next)).collect()

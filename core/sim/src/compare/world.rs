@@ -7,10 +7,9 @@ use crate::compare::messages::{ModelMessage, RequestId, Write};
 use crate::sim::command::ClientId;
 use crate::sim::initial_state::InitialState;
 use crate::sim::spec::{Protocol, StartMode};
-use crate::sim::typed::released;
-use crate::sim::typed::trace::{LossReason, TraceEvent, TraceRecord};
-use crate::sim::typed::view::TranscriptEntry;
+use crate::sim::trace::{LossReason, TraceEvent, TraceRecord};
 use crate::sim::view::Place;
+use crate::sim::view::TranscriptEntry;
 use crate::sim::{Stepped, WorldSpec};
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -192,12 +191,7 @@ impl World {
     }
 
     /// The events since the last call.
-    pub fn trace(&mut self) -> Vec<crate::sim::trace::TraceRecord> {
-        released(self.typed_trace())
-    }
-
-    #[doc(hidden)]
-    pub fn typed_trace(&mut self) -> Vec<TraceRecord> {
+    pub fn trace(&mut self) -> Vec<TraceRecord> {
         core::mem::take(&mut self.records)
     }
 

@@ -42,8 +42,10 @@ impl WriteCost {
         while world.step_within(Some(asked + WRITE)).is_some() {
             let between_servers =
                 |f: &crate::sim::view::Flight| matches!((f.from, f.to), (Place::Server(_), Place::Server(_)));
-            let new =
-                world.flights().into_iter().filter(|f| Some(f.id) > earlier && between_servers(f) && !f.heartbeat);
+            let new = world
+                .flights()
+                .into_iter()
+                .filter(|f| Some(f.id) > earlier && between_servers(f) && !f.message.is_heartbeat);
             messages.extend(new.map(|f| f.id));
             let answer =
                 world.trace().into_iter().find(|r| matches!(r.event, TraceEvent::Answered { error: None, .. }));

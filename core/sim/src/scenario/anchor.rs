@@ -6,7 +6,6 @@
 use crate::sim::command::Command;
 use crate::sim::fault::Fault;
 use crate::sim::trace::TraceEvent;
-use crate::sim::typed;
 use crate::sim::view::{Flight, Place};
 use alloc::format;
 use alloc::string::String;
@@ -14,6 +13,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 use zebu_protocol::protocol_event::ProtocolEvent;
 use zebu_protocol::time::Instant;
+use zebu_stream::message::Message;
 
 /// A moment of a run, by its time and by what had just happened.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -37,21 +37,13 @@ impl Anchor {
         Anchor { at_us: now.0, after, since_us: now.0.saturating_sub(at.0) }
     }
 
-    /// Like [`Anchor::new`]. It converts only the events that it needs.
-    #[doc(hidden)]
-    pub fn after<'a>(now: Instant, events: impl Iterator<Item = (Instant, &'a typed::trace::TraceEvent)>) -> Anchor {
-        let mut events = events.map(|(at, event)| (at, TraceEvent::from(event.clone())));
-        let last = events.find(|(_, event)| matches!(event, TraceEvent::Command { .. }) || signature(event).is_some());
-        Anchor::new(now, last.iter().map(|(at, event)| (*at, event)))
-    }
-
     /// The anchor of a command for one of `flights`. The message's number changes with the protocol too.
     pub fn of_message(now: Instant, command: &Command, flights: impl FnOnce() -> Vec<Flight>) -> Option<Anchor> {
         let Command::Fault(Fault::Message { id, .. }) = command else { return None };
-        let Flight { from, to, kind, label, sent, .. } = flights().into_iter().find(|flight| flight.id == *id)?;
+        let Flight { from, to, message, sent, .. } = flights().into_iter().find(|flight| flight.id == *id)?;
         Some(Anchor {
             at_us: now.0,
-            after: message("sent", from, to, &kind, &label),
+            after: message_signature("sent", from, to, &message),
             since_us: now.0.saturating_sub(sent.0),
         })
     }
@@ -67,8 +59,8 @@ impl Anchor {
 
     pub(super) fn is_after(&self, event: &TraceEvent) -> bool {
         match event {
-            TraceEvent::Sent { from, to, kind, label, .. } => {
-                self.after.starts_with("sent") && self.after == message("sent", *from, *to, kind, label)
+            TraceEvent::Sent { from, to, message, .. } => {
+                self.after.starts_with("sent") && self.after == message_signature("sent", *from, *to, message)
             }
             event => signature(event).is_some_and(|signature| signature == self.after),
         }
@@ -83,14 +75,17 @@ fn signature(event: &TraceEvent) -> Option<String> {
         TraceEvent::Serving { server, epoch } => {
             format!("{server} {}", if epoch.is_some() { "serves" } else { "rests" })
         }
-        TraceEvent::ProtocolStep { server, what } => format!("{server} {} {}", what.kind.name(), what.id),
+        TraceEvent::ProtocolStep { server, what } => match what.raft {
+            Some(raft) => format!("{server} {} {} {}", raft.kind().name(), what.id, raft.name()),
+            None => format!("{server} {} {}", what.kind.name(), what.id),
+        },
         TraceEvent::Answered { client, .. } => format!("{client} answered"),
         TraceEvent::WatchFired { client, .. } => format!("{client} notified"),
         // The number of votes and pings says nothing about how far a run is.
-        TraceEvent::Delivered { kind, .. } if matches!(kind.as_str(), "VOTE" | "PING" | "PONG" | "ping") => {
+        TraceEvent::Delivered { message, .. } if matches!(message.kind.name(), "VOTE" | "PING" | "PONG" | "ping") => {
             return None;
         }
-        TraceEvent::Delivered { from, to, kind, label, .. } => message("got", *from, *to, kind, label),
+        TraceEvent::Delivered { from, to, message, .. } => message_signature("got", *from, *to, message),
         _ => return None,
     })
 }
@@ -112,7 +107,8 @@ fn decision(event: &ProtocolEvent) -> Option<String> {
 }
 
 /// Of the label, only a zxid counts. The rest is wording.
-fn message(verb: &str, from: Place, to: Place, kind: &str, label: &str) -> String {
+fn message_signature(verb: &str, from: Place, to: Place, message: &Message) -> String {
+    let (kind, label) = (message.kind, message.subject.label());
     let name = |place| match place {
         Place::Server(id) => format!("{id}"),
         Place::Client(id) => format!("{id}"),

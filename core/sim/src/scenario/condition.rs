@@ -297,16 +297,16 @@ impl Condition {
             Condition::Ended(name) => client(view, *name)?.ended,
             Condition::Waiting(name) => client(view, *name)?.waiting.is_some(),
             Condition::Answered { client: name, with } => {
-                let last = client(view, *name)?.transcript.iter().rfind(|t| !t.event);
-                last.is_some_and(|t| !t.failed && part_of(t.answer.as_deref(), with))
+                let last = client(view, *name)?.last_request();
+                last.is_some_and(|t| !t.has_failed() && part_of(t.response_text().as_deref(), with))
             }
             Condition::Refused { client: name, with } => {
-                let last = client(view, *name)?.transcript.iter().rfind(|t| !t.event);
-                last.is_some_and(|t| t.failed && part_of(t.answer.as_deref(), with))
+                let last = client(view, *name)?.last_request();
+                last.is_some_and(|t| t.has_failed() && part_of(t.response_text().as_deref(), with))
             }
             Condition::Recipe(recipe) => recipe.holds(view, facts)?,
             Condition::Events { client: name, count } => {
-                client(view, *name)?.transcript.iter().filter(|t| t.event).count() == *count as usize
+                client(view, *name)?.transcript.iter().filter(|t| t.request().is_none()).count() == *count as usize
             }
             Condition::Handled { at, kind, count } => {
                 let handled = |id| facts.handled.get(id).and_then(|kinds| kinds.get(kind)).copied().unwrap_or(0);

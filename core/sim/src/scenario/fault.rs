@@ -144,8 +144,8 @@ impl MessageChoice {
     fn fits(&self, from: Option<Place>, to: Option<Place>, flight: &Flight) -> bool {
         from.is_none_or(|p| p == flight.from)
             && to.is_none_or(|p| p == flight.to)
-            && self.kind.as_ref().is_none_or(|k| *k == flight.kind)
-            && self.with.as_ref().is_none_or(|w| flight.label.contains(w.as_str()))
+            && self.kind.as_ref().is_none_or(|k| k == flight.message.kind.name())
+            && self.with.as_ref().is_none_or(|w| flight.message.subject.label().contains(w.as_str()))
     }
 }
 

@@ -88,8 +88,7 @@ impl Setup {
     }
 
     /// The same with a deployment whose clients behave as Apache Curator's do, or not. Those ping while a request
-    /// waits, and give up their session after a session timeout without a connection. Reports have them. They aren't
-    /// the default, so that saved runs keep their events.
+    /// waits, and give up their session after a session timeout without a connection. Reports have them.
     #[must_use]
     pub fn with_curator_clients(self, has_curator_clients: bool) -> Setup {
         Setup { has_curator_clients, ..self }

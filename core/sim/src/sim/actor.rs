@@ -2,7 +2,7 @@
 //! its transcript. Its requests come from typed commands, a workload or a recipe. The code in `clients` drives it.
 
 use crate::sim::command::ClientId;
-use crate::sim::typed::view::{ClientView, TranscriptEntry};
+use crate::sim::view::{ClientView, TranscriptEntry};
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use serde::Serialize;

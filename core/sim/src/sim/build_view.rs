@@ -7,8 +7,8 @@ use crate::sim::cluster::Cluster;
 use crate::sim::cluster::upcoming::{ping_text, timer_text};
 use crate::sim::net::{ChannelId, Packet};
 use crate::sim::queue::Due;
-use crate::sim::typed::view::{Flight, TransactionCache, Upcoming, WorldView};
 use crate::sim::view::{CheckView, Place};
+use crate::sim::view::{Flight, TransactionCache, Upcoming, WorldView};
 use crate::sim::{Next, World};
 use alloc::vec::Vec;
 use zebu_protocol::collections::{BTreeMap, order};
@@ -17,10 +17,14 @@ use zebu_protocol::collections::{BTreeMap, order};
 const TIMER_NUMBER: u64 = u64::MAX;
 
 impl World {
-    /// The view at this moment. `flights` are the messages in flight, from `typed_flights`. The caller keeps `cache`
+    /// The view at this moment.
+    pub fn view(&self) -> WorldView {
+        self.view_with(self.flights(), &mut TransactionCache::default())
+    }
+
+    /// The view at this moment. `flights` are the messages in flight, from [`World::flights`]. The caller keeps `cache`
     /// between calls, so that transactions aren't decoded again.
-    #[doc(hidden)]
-    pub fn typed_view(&self, flights: Vec<Flight>, cache: &mut TransactionCache) -> WorldView {
+    pub fn view_with(&self, flights: Vec<Flight>, cache: &mut TransactionCache) -> WorldView {
         let Cluster { cx, net, servers, .. } = &self.cluster;
         let checks = cx
             .checks
@@ -50,8 +54,7 @@ impl World {
     }
 
     /// The next events, at most `most`, as things stand now.
-    #[doc(hidden)]
-    pub fn typed_upcoming(&self, most: usize) -> Vec<Upcoming> {
+    pub fn upcoming(&self, most: usize) -> Vec<Upcoming> {
         let mut all = self.upcoming_in_queue(most);
         for process in self.processes().iter() {
             let Some(at) = process.timer() else { continue };

@@ -9,8 +9,7 @@ use crate::sim::net::dead_connections::DeadConnections;
 use crate::sim::options::ClientReach;
 use crate::sim::rule::Rule;
 use crate::sim::timed_fault::{FaultSpec, TimedFaultError};
-use crate::sim::typed::released;
-use crate::sim::typed::trace::TraceRecord;
+use crate::sim::trace::TraceRecord;
 use crate::sim::{CommandError, PublishedBug, World};
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -90,8 +89,8 @@ impl World {
     }
 
     /// The trace records since the last call, if [`WorldSpec::trace`](crate::sim::WorldSpec::trace) is set.
-    pub fn trace(&mut self) -> Vec<crate::sim::trace::TraceRecord> {
-        released(self.typed_trace())
+    pub fn trace(&mut self) -> Vec<TraceRecord> {
+        self.cluster.cx.take_trace()
     }
 
     /// From now on, checks all responses and events against the model. To be called before the first event.
@@ -105,11 +104,6 @@ impl World {
     /// Why it was refused; the world is then as it was.
     pub fn add_fault(&mut self, fault: &FaultSpec) -> Result<(), TimedFaultError> {
         self.schedule.add_fault(&mut self.cluster, fault)
-    }
-
-    #[doc(hidden)]
-    pub fn typed_trace(&mut self) -> Vec<TraceRecord> {
-        self.cluster.cx.take_trace()
     }
 
     /// From its next start on, this server elects by a model of Apache's election. For tests of mixed ensembles.

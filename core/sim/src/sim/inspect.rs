@@ -12,7 +12,7 @@ use crate::sim::options::ClientReach;
 use crate::sim::process::Processes;
 use crate::sim::spec::WorldSpec;
 use crate::sim::timed_fault::ScheduledFault;
-use crate::sim::typed::view::{Flight, TranscriptEntry};
+use crate::sim::view::{Flight, TranscriptEntry};
 use crate::sim::{PublishedBug, World};
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -120,10 +120,13 @@ impl World {
         self.cluster.cx.options.deployment()
     }
 
-    /// The messages in flight, in order of sending. `known` is an earlier result from the same run, or empty. The
-    /// messages in it are not decoded again.
-    #[doc(hidden)]
-    pub fn typed_flights(&self, known: &[Flight]) -> Vec<Flight> {
+    /// The messages in flight, in order of sending.
+    pub fn flights(&self) -> Vec<Flight> {
+        self.flights_from(&[])
+    }
+
+    /// Like [`World::flights`]. The messages in `known`, an earlier result of the same run, are not decoded again.
+    pub fn flights_from(&self, known: &[Flight]) -> Vec<Flight> {
         self.cluster.net.flights(&self.cluster.cx, &self.cluster.clients.actors, known)
     }
 

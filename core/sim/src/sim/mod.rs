@@ -53,7 +53,6 @@ pub mod origin;
 mod process;
 mod published_bug;
 mod queue;
-mod released_view;
 pub(crate) mod rule;
 mod running_snapshot;
 mod servers;
@@ -65,8 +64,6 @@ mod sweep_streams;
 pub mod timed_fault;
 mod topology;
 pub mod trace;
-#[doc(hidden)]
-pub mod typed;
 pub mod view;
 mod workload;
 

@@ -59,10 +59,10 @@ impl Links {
     /// Takes note of an item of `server`.
     pub fn apply(&mut self, at: Instant, server: ServerId, item: &Item) {
         match item {
-            Item::Sent(message) => self.change((server, message.peer), &|link| link.sent(at, message.typed_kind())),
+            Item::Sent(message) => self.change((server, message.peer), &|link| link.sent(at, message.message_kind())),
             Item::Received(message) => {
                 self.change((message.peer, server), &|link| (link.arrived, link.expected) = (Some(at), None));
-                if message.typed_kind() == MessageKind::Pong {
+                if message.message_kind() == MessageKind::Pong {
                     self.change((server, message.peer), &|link| link.answered(at));
                 }
             }

@@ -17,8 +17,8 @@ use zebu_protocol::wire::txn::{Txn, TxnBody};
 use zebu_stream::message::MessageKind;
 use zebu_stream::origin::{Origin, OriginServer};
 use zebu_stream::{
-    Annex, ClientView, ExtendedStep, Item, LOG_ENTRIES, Observation, Presence, ServerMessage, ServerState, ServerStep,
-    Settings, Summary, Timeouts, Traffic, Unread,
+    Annex, ExtendedStep, Item, LOG_ENTRIES, Observation, Presence, ReportedClient, ServerMessage, ServerState,
+    ServerStep, Settings, Summary, Timeouts, Traffic, Unread,
 };
 
 /// The most bytes of applied transactions in each log.
@@ -70,7 +70,7 @@ pub struct Mirror {
     pub servers: Vec<MirroredServer>,
     /// The links that the demo has cut, by direction.
     pub cut: Vec<(ServerId, ServerId)>,
-    pub(super) clients: Vec<ClientView>,
+    pub(super) clients: Vec<ReportedClient>,
     /// The settings of the latest state, without znodes and log.
     pub(super) settings: ServerState,
     /// Those that came with it.
@@ -299,7 +299,7 @@ impl MirroredServer {
 
     /// Whether the arrival of this message would be in its stream.
     fn would_report(&self, message: &ServerMessage) -> bool {
-        self.is_running && !self.is_paused && (!self.is_summarising || message.typed_kind() == MessageKind::Vote)
+        self.is_running && !self.is_paused && (!self.is_summarising || message.message_kind() == MessageKind::Vote)
     }
 
     fn new(id: ServerId) -> MirroredServer {

@@ -20,5 +20,5 @@ pub use mirror::{Mirror, MirroredServer};
 #[doc(inline)]
 pub use zebu_stream::{
     Annex, Decoder, ExtendedStep, Flights, FormatError, Header, InFlight, Item, LOG_ENTRIES, Observation, Presence,
-    Record, Sample, ServerMessage, ServerState, ServerStep, Source, Summary, Traffic, Unread, VERSION, begin,
+    Record, Sample, ServerMessage, ServerState, ServerStep, Source, Summary, Traffic, Unread, VERSION, begin, message,
 };

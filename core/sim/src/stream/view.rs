@@ -1,9 +1,8 @@
 //! The view of a real ensemble, in the same form as that of a simulated one.
 
 use super::mirror::{Mirror, MirroredServer};
-use crate::sim::typed::view::{ClientView, Flight, LogCell, ServerView, TransactionCache, TranscriptEntry, WorldView};
-use crate::sim::view as released;
 use crate::sim::view::data::{self, ZnodeDetails};
+use crate::sim::view::{ClientView, Flight, LogCell, ServerView, TransactionCache, TranscriptEntry, WorldView};
 use crate::sim::view::{DisplayState, LinkView, SessionView};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -11,8 +10,8 @@ use zebu_protocol::id::ServerId;
 use zebu_protocol::status::{Status, Timer};
 use zebu_protocol::time::Instant;
 use zebu_protocol::wire::notification::ServerState;
-use zebu_stream::Presence;
 use zebu_stream::message::{ClientRequest, ClientResponse, reported_watch_event};
+use zebu_stream::{Presence, ReportedClient, TranscriptLine};
 
 impl Mirror {
     /// The established leader of the highest epoch among the servers with a stream, with its status.
@@ -27,18 +26,7 @@ impl Mirror {
     /// The view after `events` steps. No invariants are checked, because streams may have gaps.
     ///
     /// A view has no state "unknown". Ask [`Mirror::presence`] before you show a server as down.
-    pub fn view(
-        &self,
-        events: u64,
-        flights: Vec<released::Flight>,
-        cache: &mut TransactionCache,
-    ) -> released::WorldView {
-        let view = self.typed_view(events, Vec::new(), cache).into();
-        released::WorldView { flights, clients: self.clients.clone(), ..view }
-    }
-
-    #[doc(hidden)]
-    pub fn typed_view(&self, events: u64, flights: Vec<Flight>, cache: &mut TransactionCache) -> WorldView {
+    pub fn view(&self, events: u64, flights: Vec<Flight>, cache: &mut TransactionCache) -> WorldView {
         WorldView {
             at: self.now,
             events,
@@ -141,7 +129,7 @@ fn display_state(state: ServerState) -> DisplayState {
     }
 }
 
-fn client_view(client: &released::ClientView) -> ClientView {
+fn client_view(client: &ReportedClient) -> ClientView {
     ClientView {
         id: client.id,
         server: client.server,
@@ -156,7 +144,7 @@ fn client_view(client: &released::ClientView) -> ClientView {
     }
 }
 
-fn transcript_entry(entry: &released::TranscriptEntry) -> TranscriptEntry {
+fn transcript_entry(entry: &TranscriptLine) -> TranscriptEntry {
     if entry.event
         && let Some(event) = reported_watch_event(&entry.line)
     {

@@ -59,7 +59,7 @@ impl ClientRequest {
     }
 }
 
-/// The digests in saved runs were made from the line alone.
+/// The digest of a world has only the line.
 impl Serialize for ClientRequest {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(&self.line)

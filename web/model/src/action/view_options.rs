@@ -4,7 +4,7 @@ use super::tree_options::{TreeAction, TreeOptions};
 use super::view::{Highlight, Parts, View};
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
-use zebu_core::typed::view::Place;
+use zebu_core::sim::view::Place;
 use zebu_scenario_file::saved_run::{Geometry, Places};
 
 /// An event that was picked: where, and at which moment of the run.

@@ -6,8 +6,8 @@ use zebu_core::error::ZkError;
 use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::recipe::State;
 use zebu_core::sim::command::ClientId;
-use zebu_core::typed::message::ClientResponse;
-use zebu_core::typed::view::{ClientView, DisplayState, ServerView, TranscriptEntry, WorldView};
+use zebu_core::sim::view::{ClientView, DisplayState, ServerView, TranscriptEntry, WorldView};
+use zebu_core::stream::message::ClientResponse;
 
 pub(super) const PRICE: &str = "/cinema/price";
 pub(super) const LOCK: &str = "/lock";

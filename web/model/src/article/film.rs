@@ -7,8 +7,8 @@ use super::simulation::Shot;
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 use std::rc::Rc;
+use zebu_core::sim::view::Flight;
 use zebu_core::time::Instant;
-use zebu_core::typed::view::Flight;
 
 /// Seconds on the screen for each simulated microsecond of a message. Its way takes about two thirds of a second.
 const SLOW_MOTION: f64 = 0.000_065;

@@ -4,7 +4,7 @@ use zebu_core::id::ServerId;
 use zebu_core::protocol_event::{ProtocolEvent, SyncKind, VoteCriterion};
 use zebu_core::recipe;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::trace::TraceEvent;
+use zebu_core::sim::trace::TraceEvent;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Happening {

@@ -15,7 +15,7 @@ use crate::route::Route;
 use crate::texts::{Caption, Key, Texts};
 use std::rc::Rc;
 use zebu_core::sim::CommandError;
-use zebu_core::typed::message::MessageKind;
+use zebu_core::stream::message::MessageKind;
 
 /// Seconds for which "Show me" leaves a caption: for the picture, and for each type size of the caption's width.
 const LOOKING_TIME: f64 = 1.2;

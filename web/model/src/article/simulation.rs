@@ -16,9 +16,9 @@ use zebu_core::scenario::{RunAction, Setup};
 use zebu_core::sim::command::{ClientId, Command, Operation};
 use zebu_core::sim::fault::Fault;
 use zebu_core::sim::spec::StartMode;
+use zebu_core::sim::view::{Flight, Place, WorldView};
 use zebu_core::sim::{CommandError, WorldSpec};
 use zebu_core::time::Instant;
-use zebu_core::typed::view::{Flight, Place, WorldView};
 use zebu_scenario_file::saved_run::{SavedRun, Script};
 
 /// In this time, a message or a disk that isn't slow has led to the next change.
@@ -268,7 +268,7 @@ impl Simulation {
     }
 
     fn note_happenings(&mut self) {
-        self.history.extend(self.world.typed_trace().iter().filter_map(|record| Happening::of(&record.event)));
+        self.history.extend(self.world.trace().iter().filter_map(|record| Happening::of(&record.event)));
     }
 
     fn give_each(&mut self, command: &dyn Fn(ServerId) -> Command) -> Result<(), CommandError> {

@@ -3,7 +3,7 @@
 
 use crate::drawing::{Anchor, Group, point, text};
 use crate::geometry::{Area, Point};
-use zebu_core::typed::view::ClientView;
+use zebu_core::sim::view::ClientView;
 
 /// How far an entry has come. Each state has its own outline, so none depends on colour. None is pale: that is only for
 /// what a lesson doesn't highlight.

@@ -10,7 +10,7 @@ use zebu_core::collections::BTreeSet;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::scenario::{ClientName, Condition, Player, Run, RunAction, RunStep, Selector, Text};
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::view::{DisplayState, WorldView};
+use zebu_core::sim::view::{DisplayState, WorldView};
 
 impl Answer {
     /// The scenario file that shows an outcome.

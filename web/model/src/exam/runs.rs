@@ -7,9 +7,9 @@ use zebu_core::collections::order;
 use zebu_core::compare::AnyWorld;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::view::WorldView;
+use zebu_core::sim::view::protocol::Fact;
 use zebu_core::time::Instant;
-use zebu_core::typed::view::WorldView;
-use zebu_core::typed::view::protocol::Fact;
 
 /// When a run has taken too long. An election takes a tenth of that.
 pub(super) const TIME_LIMIT_MS: u32 = 5_000;

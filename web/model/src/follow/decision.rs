@@ -7,9 +7,9 @@ use zebu_core::config::{BrokenRule, MemberKind};
 use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::protocol_event::SyncKind;
 use zebu_core::sim::command::Command;
-use zebu_core::typed::message::Subject;
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::{Place, ServerView, WorldView};
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::{Place, ServerView, WorldView};
+use zebu_core::stream::message::Subject;
 use zebu_core::wire::notification::Vote;
 
 /// What a server can do.

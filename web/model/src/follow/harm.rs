@@ -8,8 +8,8 @@ use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::CommandError;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::fault::Fault;
-use zebu_core::typed::message::Transaction;
-use zebu_core::typed::view::{DisplayState, Place, ServerView, WorldView};
+use zebu_core::sim::view::{DisplayState, Place, ServerView, WorldView};
+use zebu_core::stream::message::Transaction;
 
 /// Milliseconds that a slow disk takes for a sync.
 const SLOW_DISK: u32 = 2_000;

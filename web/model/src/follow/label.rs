@@ -3,7 +3,7 @@
 use super::message::Meaning;
 use super::wording::Wording;
 use crate::texts::{Key, messages};
-use zebu_core::typed::message::{Message, MessageKind as Kind, Operation, Subject};
+use zebu_core::stream::message::{Message, MessageKind as Kind, Operation, Subject};
 use zebu_core::wire::client::Request;
 
 impl Wording<'_> {

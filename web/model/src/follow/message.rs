@@ -3,7 +3,7 @@
 use crate::history::messages::SentMessage;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::SyncKind;
-use zebu_core::typed::message::{Message, MessageKind, Subject};
+use zebu_core::stream::message::{Message, MessageKind, Subject};
 
 /// A message of ZooKeeper's protocol, or between a client and a server of any protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -18,7 +18,7 @@ use reaction::Reaction;
 use rules::Topic;
 use zebu_core::id::ServerId;
 use zebu_core::sim::spec::Protocol;
-use zebu_core::typed::view::WorldView;
+use zebu_core::sim::view::WorldView;
 
 /// A reaction that is shown. It also says what became of a vote, which only the view tells.
 #[derive(Clone, Debug, PartialEq)]

@@ -8,9 +8,9 @@ use crate::history::messages::{SentMessage, place_of};
 use crate::history::timeline::Timeline;
 use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::protocol_event::{ProtocolEvent, StandDown, SyncKind};
-use zebu_core::typed::message::{MessageKind, Subject};
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::{DisplayState, Place, WorldView};
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::{DisplayState, Place, WorldView};
+use zebu_core::stream::message::{MessageKind, Subject};
 use zebu_core::wire::notification::Vote;
 
 /// How many messages back an earlier one is looked for.

@@ -4,10 +4,10 @@ use super::reaction::Consequence;
 use crate::texts::Key;
 use crate::texts::Texts;
 use zebu_core::sim::spec::Protocol;
-use zebu_core::typed::step::ProtocolStep;
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::protocol::{RaftStep, StepKind};
-use zebu_core::typed::view::{DisplayState, WorldView};
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::trace::step::ProtocolStep;
+use zebu_core::sim::view::protocol::{RaftStep, StepKind};
+use zebu_core::sim::view::{DisplayState, WorldView};
 
 /// Every list has so many rules. They are counted from 1.
 pub const RULES: usize = 4;

@@ -9,9 +9,9 @@ use zebu_core::collections::BTreeSet;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::spec::Protocol;
-use zebu_core::typed::message::{MessageKind, Subject};
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::Place;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::Place;
+use zebu_core::stream::message::{MessageKind, Subject};
 
 /// How far into the future consequences are looked for.
 const HORIZON: Duration = Duration::from_secs(8);

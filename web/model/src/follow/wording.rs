@@ -12,8 +12,8 @@ use std::sync::Arc;
 use zebu_core::config::MemberKind;
 use zebu_core::id::Zxid;
 use zebu_core::protocol_event::{SyncKind, VoteCriterion};
-use zebu_core::typed::message::{Message, MessageKind, Operation, Subject, Transaction};
-use zebu_core::typed::view::{Place, WorldView};
+use zebu_core::sim::view::{Place, WorldView};
+use zebu_core::stream::message::{Message, MessageKind, Operation, Subject, Transaction};
 use zebu_core::wire::notification::Vote;
 
 /// Puts reactions into words.

@@ -9,7 +9,7 @@ use crate::texts::recipes::is_running;
 use zebu_core::id::ServerId;
 use zebu_core::recipe::{Kind, RecipeView, State};
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::view::{ClientView, DisplayState, TranscriptEntry, WorldView};
+use zebu_core::sim::view::{ClientView, DisplayState, TranscriptEntry, WorldView};
 use zebu_live::znodes::is_within;
 
 /// The lock that clients take, unless the run has another.

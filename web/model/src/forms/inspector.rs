@@ -6,10 +6,10 @@ use crate::texts::next_event::deadline_key;
 use crate::texts::states::state_key;
 use crate::texts::{Key, Texts, protocols};
 use zebu_core::id::{ServerId, SessionId};
+use zebu_core::sim::view::{DisplayState, ServerView};
 use zebu_core::status::TimerKind;
 use zebu_core::stream::MirroredServer;
 use zebu_core::time::Instant;
-use zebu_core::typed::view::{DisplayState, ServerView};
 use zebu_core::wire::notification::Vote;
 
 /// A server, and what is known about it.

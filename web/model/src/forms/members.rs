@@ -3,7 +3,7 @@
 use crate::texts::{Key, Texts};
 use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
-use zebu_core::typed::view::ConfigView;
+use zebu_core::sim::view::ConfigView;
 
 /// A configuration in words.
 pub fn config(t: &Texts, c: &ConfigView) -> String {

@@ -3,7 +3,7 @@
 use crate::history::preparation::PRICE;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
-use zebu_core::typed::view::{DisplayState, TranscriptEntry, WorldView, ZnodeView};
+use zebu_core::sim::view::{DisplayState, TranscriptEntry, WorldView, ZnodeView};
 use zebu_core::wire::client::Request;
 
 /// The values that are offered, in turn.

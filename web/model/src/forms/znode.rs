@@ -4,7 +4,7 @@ use crate::islands;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::ClientId;
-use zebu_core::typed::view::{ClientView, WorldView};
+use zebu_core::sim::view::{ClientView, WorldView};
 
 /// The clients that can send a request about a znode of `server`, the best choice first. The new client `free` is better
 /// than one that is busy or behind a wall, whose write would not be seen in that tree.

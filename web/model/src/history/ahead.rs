@@ -7,7 +7,7 @@ use crate::history::waves::Wave;
 use std::collections::VecDeque;
 use zebu_core::collections::BTreeSet;
 use zebu_core::scenario::RunAction;
-use zebu_core::typed::trace::{TraceEvent, TraceRecord};
+use zebu_core::sim::trace::{TraceEvent, TraceRecord};
 
 pub struct Ahead {
     driver: Driver,

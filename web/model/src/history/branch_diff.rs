@@ -5,8 +5,8 @@ use crate::history::driver::Driver;
 use std::rc::Rc;
 use zebu_core::collections::{BTreeMap, BTreeSet};
 use zebu_core::id::{Epoch, ServerId, Zxid};
-use zebu_core::typed::trace::{TraceEvent, TraceRecord};
-use zebu_core::typed::view::{DisplayState, ServerView, WorldView, ZnodeView};
+use zebu_core::sim::trace::{TraceEvent, TraceRecord};
+use zebu_core::sim::view::{DisplayState, ServerView, WorldView, ZnodeView};
 
 /// The most moves to see how a branch ends, or where two separate. A branch from a link has not been played yet.
 const FAR: u64 = 10_000;

@@ -9,7 +9,7 @@ use std::time::Duration;
 use zebu_core::id::ServerId;
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::message::{MessageKind, Operation};
+use zebu_core::stream::message::{MessageKind, Operation};
 
 fn settle(run: &mut Timeline) {
     let end = run.world().now() + Duration::from_secs(3);

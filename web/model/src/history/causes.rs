@@ -2,9 +2,9 @@
 //! order of the events, which real servers report too.
 
 use zebu_core::id::Zxid;
-use zebu_core::typed::message::{Message, MessageKind};
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::Place;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::Place;
+use zebu_core::stream::message::{Message, MessageKind};
 
 /// How many arrivals back the message is looked for that a sync was made for.
 const LOOK_BACK: usize = 400;

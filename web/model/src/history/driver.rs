@@ -8,11 +8,10 @@ use zebu_core::scenario::RunAction;
 use zebu_core::scenario::{Moves, Player, Progress, Run, RunStep, Setup};
 use zebu_core::sim::command::Command;
 use zebu_core::sim::timed_fault::{FaultChange, TimedFaultError};
+use zebu_core::sim::trace::TraceRecord;
 use zebu_core::sim::{self, CommandError, WorldSpec};
 use zebu_core::stream::Mirror;
 use zebu_core::time::Instant;
-use zebu_core::typed::released;
-use zebu_core::typed::trace::TraceRecord;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Moved {
@@ -255,15 +254,15 @@ impl Driver {
     pub fn trace(&mut self) -> Vec<TraceRecord> {
         match &mut self.player {
             Source::Real(world) => world.trace(),
-            Source::Free(world) => world.typed_trace(),
-            Source::Scenario(player) | Source::Recording(player) => player.typed_trace(),
+            Source::Free(world) => world.trace(),
+            Source::Scenario(player) | Source::Recording(player) => player.trace(),
         }
     }
 }
 
 impl Moves for Driver {
-    fn make_move(&mut self) -> Option<Vec<sim::trace::TraceRecord>> {
-        self.advance().map(|_| released(self.trace()))
+    fn make_move(&mut self) -> Option<Vec<TraceRecord>> {
+        self.advance().map(|_| self.trace())
     }
 
     fn repeat(&mut self, action: &RunAction) -> bool {

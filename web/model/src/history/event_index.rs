@@ -13,9 +13,9 @@ use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::protocol_event::{PhaseName, ProtocolEvent};
+use zebu_core::sim::trace::{TraceEvent, TraceRecord};
+use zebu_core::sim::view::protocol::Stage;
 use zebu_core::time::Instant;
-use zebu_core::typed::trace::{TraceEvent, TraceRecord};
-use zebu_core::typed::view::protocol::Stage;
 use zebu_core::wire::notification::ServerState;
 
 #[derive(Clone, Debug, PartialEq)]
@@ -284,8 +284,8 @@ fn band(event: &TraceEvent, from: u64) -> Option<(ServerId, Band)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use zebu_core::typed::step::{ProtocolStep, StepId};
-    use zebu_core::typed::view::protocol::StepKind;
+    use zebu_core::sim::trace::step::{ProtocolStep, StepId};
+    use zebu_core::sim::view::protocol::StepKind;
 
     fn record(event: TraceEvent) -> TraceRecord {
         TraceRecord::new(Instant(5), 1, event)

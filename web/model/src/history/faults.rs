@@ -2,8 +2,8 @@
 
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
-use zebu_core::typed::trace::{SpaceNotice, TraceEvent};
-use zebu_core::typed::view::Place;
+use zebu_core::sim::trace::{SpaceNotice, TraceEvent};
+use zebu_core::sim::view::Place;
 
 /// Like faults or repairs of one moment.
 #[derive(Clone, Debug, PartialEq, Eq)]

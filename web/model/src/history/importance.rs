@@ -6,8 +6,8 @@ use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
 use zebu_core::recipe::Event;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::fault::Fault;
-use zebu_core::typed::trace::{SessionChange, TraceEvent};
-use zebu_core::typed::view::protocol::StepKind;
+use zebu_core::sim::trace::{SessionChange, TraceEvent};
+use zebu_core::sim::view::protocol::StepKind;
 
 /// How important an event is to a viewer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -8,7 +8,7 @@ use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 use zebu_core::recipe::{Event, Kind};
 use zebu_core::sim::command::ClientId;
-use zebu_core::typed::trace::TraceEvent;
+use zebu_core::sim::trace::TraceEvent;
 use zebu_live::znodes::is_within;
 
 /// Of faults, of routine outcomes, and of the other outcomes. A link that flaps would otherwise fill the timeline.

@@ -4,8 +4,8 @@
 use crate::history::driver::Driver;
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::sim::spec::Protocol;
+use zebu_core::sim::trace::{TraceEvent, TraceRecord};
 use zebu_core::stream::{Mirror, Presence};
-use zebu_core::typed::trace::{TraceEvent, TraceRecord};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Leadership {

@@ -2,8 +2,8 @@
 
 use crate::world::World;
 use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::typed::message::MessageKind;
-use zebu_core::typed::trace::{TraceEvent, TraceRecord};
+use zebu_core::sim::trace::{TraceEvent, TraceRecord};
+use zebu_core::stream::message::MessageKind;
 
 /// Whether a world has a steady load.
 pub fn has_load(world: &dyn World) -> bool {

@@ -4,9 +4,9 @@
 use crate::history::causes::{Arrival, Causes, Trigger};
 use std::sync::Arc;
 use zebu_core::collections::{BTreeMap, order};
-use zebu_core::typed::message::Message;
-use zebu_core::typed::trace::{TraceEvent, TraceRecord};
-use zebu_core::typed::view::Place;
+use zebu_core::sim::trace::{TraceEvent, TraceRecord};
+use zebu_core::sim::view::Place;
+use zebu_core::stream::message::Message;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
@@ -230,8 +230,8 @@ pub fn place_of(event: &TraceEvent) -> Option<Place> {
 mod tests {
     use super::*;
     use zebu_core::id::ServerId;
+    use zebu_core::stream::message::{MessageKind, Subject};
     use zebu_core::time::Instant;
-    use zebu_core::typed::message::{MessageKind, Subject};
 
     fn bare(kind: MessageKind) -> Arc<Message> {
         Arc::new(Message::new(kind, Subject::Nothing))

@@ -7,7 +7,7 @@ use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
 use zebu_core::scenario::RunAction;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::view::WorldView;
+use zebu_core::sim::view::WorldView;
 
 /// The znode that is written last, and so the one that a client's menu offers first.
 pub const PRICE: &str = "/price";

@@ -5,9 +5,9 @@ use crate::history::importance::{Importance, importance};
 use crate::history::timeline::{StepResult, Timeline};
 use crate::puzzle::referee::Verdict;
 use zebu_core::id::{Epoch, ServerId, Zxid};
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::DisplayState;
 use zebu_core::time::Instant;
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::DisplayState;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Goal {

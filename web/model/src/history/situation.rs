@@ -6,8 +6,8 @@ use crate::quorum_rule::QuorumRule;
 use crate::world::World;
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::sim::spec::Protocol;
+use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
 use zebu_core::stream::{Mirror, Presence};
-use zebu_core::typed::view::{DisplayState, ServerView, WorldView};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Situation {

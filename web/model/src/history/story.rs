@@ -4,8 +4,8 @@ use crate::history::driver::Driver;
 use crate::history::load::has_load;
 use crate::history::outcomes::Outcomes;
 use crate::history::waves::{Circumstances, Waves};
+use zebu_core::sim::trace::TraceRecord;
 use zebu_core::time::Instant;
-use zebu_core::typed::trace::TraceRecord;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Story {

@@ -18,9 +18,8 @@ use zebu_core::sim::CommandError;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::load::Measurements;
 use zebu_core::sim::timed_fault::{FaultChange, TimedFaultError};
+use zebu_core::sim::trace::TraceRecord;
 use zebu_core::time::Instant;
-use zebu_core::typed::released;
-use zebu_core::typed::trace::TraceRecord;
 use zebu_scenario_file::saved_run::BranchLog;
 
 const CHECKPOINT_EVERY: u64 = 64;
@@ -192,7 +191,7 @@ impl Timeline {
     pub fn anchor(&self) -> Anchor {
         let entries = self.branch.history.entries();
         let past = entries[..entries.partition_point(|entry| entry.event <= self.moment)].iter().rev();
-        Anchor::after(self.world().now(), past.map(|entry| (entry.at, &*entry.what)))
+        Anchor::new(self.world().now(), past.map(|entry| (entry.at, &*entry.what)))
     }
 
     /// Keeps the anchor of this moment with the branch.
@@ -290,7 +289,7 @@ impl Timeline {
     /// As [`Driver::command`]; then nothing has changed.
     pub fn command(&mut self, command: Command) -> Result<Vec<TraceRecord>, CommandError> {
         // The command may remove the message.
-        let anchor = Anchor::of_message(self.world().now(), &command, || released(self.world().flights()));
+        let anchor = Anchor::of_message(self.world().now(), &command, || self.world().flights());
         self.driver.command(&command)?;
 
         let records = self.keep(RunAction::Give(command));

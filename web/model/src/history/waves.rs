@@ -13,10 +13,10 @@ use zebu_core::collections::order;
 use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::protocol_event::{ProtocolEvent, StandDown, SyncKind};
 use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::trace::{SessionChange, TraceEvent, TraceRecord};
+use zebu_core::sim::view::Place;
+use zebu_core::stream::message::{ClientRequest, MessageKind, Subject, Transaction};
 use zebu_core::time::Instant;
-use zebu_core::typed::message::{ClientRequest, MessageKind, Subject, Transaction};
-use zebu_core::typed::trace::{SessionChange, TraceEvent, TraceRecord};
-use zebu_core::typed::view::Place;
 
 /// For so long after the start of a wave, a like event belongs to it.
 pub const WAVE_LENGTH: Duration = Duration::from_millis(500);

@@ -4,8 +4,8 @@ use super::{incidents, knowledge, wording};
 use crate::texts::states::state_key;
 use crate::texts::{Key, Texts, capital};
 use zebu_core::id::ServerId;
+use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
 use zebu_core::stream::{Mirror, Presence};
-use zebu_core::typed::view::{DisplayState, ServerView, WorldView};
 use zebu_live::health::{
     Caveat, Concern, Health, ServerConcern, ServerHealth, State, StopVerdict, Unplaced, WriteState,
 };

@@ -2,8 +2,8 @@
 
 use std::borrow::Cow;
 use zebu_core::id::ServerId;
+use zebu_core::sim::view::WorldView;
 use zebu_core::stream::{Mirror, Presence};
-use zebu_core::typed::view::WorldView;
 
 /// How much is known about a server. A simulation has no mirror, and knows everything.
 pub fn presence(mirror: Option<&Mirror>, id: ServerId) -> Presence {

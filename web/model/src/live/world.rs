@@ -12,14 +12,14 @@ use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::spec::Span;
+use zebu_core::sim::trace::StreamNotice;
+use zebu_core::sim::trace::{TraceEvent, TraceRecord};
+use zebu_core::sim::view::TransactionCache;
+use zebu_core::sim::view::{Flight, Place, WorldView};
+use zebu_core::stream::message::{ClientRequest, ClientResponse};
 use zebu_core::stream::{Flights, InFlight, Item, Mirror, Presence};
 use zebu_core::time::Instant;
 use zebu_core::tree::Tree;
-use zebu_core::typed::message::{ClientRequest, ClientResponse};
-use zebu_core::typed::trace::StreamNotice;
-use zebu_core::typed::trace::{TraceEvent, TraceRecord};
-use zebu_core::typed::view::TransactionCache;
-use zebu_core::typed::view::{Flight, Place, WorldView};
 
 /// Playback is paced for messages that take about this long, as in a data centre.
 const LATENCY: Span = Span { min_us: 400, max_us: 400 };
@@ -78,13 +78,13 @@ impl CapturedWorld {
                 id: message?,
                 from: here,
                 to: Place::Server(reported.peer),
-                message: Arc::new(reported.typed()),
+                message: Arc::new(reported.message()),
             },
             Item::Received(reported) => TraceEvent::Delivered {
                 id: message?,
                 from: Place::Server(reported.peer),
                 to: here,
-                message: Arc::new(reported.typed()),
+                message: Arc::new(reported.message()),
             },
             Item::Synced { upto, records } => TraceEvent::Synced { server, upto: *upto, records: *records },
             Item::Links { command, .. } => TraceEvent::Command { command: serde_json::from_str(command).ok()? },
@@ -118,7 +118,7 @@ impl CapturedWorld {
 
         let from = Place::Server(*from);
         let to = Place::Server(message.peer);
-        let mut flight = Flight::new(*id, from, to, Arc::new(message.typed()), *sent..due);
+        let mut flight = Flight::new(*id, from, to, Arc::new(message.message()), *sent..due);
         flight.lost = lost;
         Some(flight)
     }
@@ -196,7 +196,7 @@ impl World for CapturedWorld {
     }
 
     fn view_with(&self, flights: Vec<Flight>, cache: &mut TransactionCache) -> WorldView {
-        self.mirror.typed_view(self.played as u64, flights, cache)
+        self.mirror.view(self.played as u64, flights, cache)
     }
 
     fn flights_from(&self, _: Vec<Flight>) -> Vec<Flight> {

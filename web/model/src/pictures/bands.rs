@@ -5,7 +5,7 @@ use crate::history::event_index::{Activity, Band, History};
 use crate::pictures::colours::epoch_class;
 use crate::texts::{Key, protocols};
 use zebu_core::id::ServerId;
-use zebu_core::typed::view::protocol::Stage;
+use zebu_core::sim::view::protocol::Stage;
 
 /// One stretch of a band, in thousandths of the timeline.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -85,8 +85,8 @@ mod tests {
     use super::*;
     use zebu_core::id::Epoch;
     use zebu_core::protocol_event::ProtocolEvent;
+    use zebu_core::sim::trace::{TraceEvent, TraceRecord};
     use zebu_core::time::Instant;
-    use zebu_core::typed::trace::{TraceEvent, TraceRecord};
 
     #[test]
     fn bands_fill_the_line_and_take_the_epochs_colour() {

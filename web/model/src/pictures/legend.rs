@@ -3,8 +3,8 @@
 use crate::drawing::{Drawing, Group};
 use crate::texts::Key;
 use zebu_core::collections::order;
-use zebu_core::typed::message::MessageKind;
-use zebu_core::typed::view::Flight;
+use zebu_core::sim::view::Flight;
+use zebu_core::stream::message::MessageKind;
 
 /// The name of each sign, its text, and the style classes of a group that shows it.
 const SIGNS: [(&str, Key, &[&str]); 27] = [
@@ -107,7 +107,7 @@ mod tests {
     use crate::pictures::sample::five;
     use crate::pictures::stage::tests::stage_of;
 
-    use zebu_core::typed::view::DisplayState;
+    use zebu_core::sim::view::DisplayState;
 
     #[test]
     fn the_legend_lists_exactly_what_is_in_the_picture() {

@@ -4,8 +4,8 @@ use crate::pictures::Scene;
 use crate::texts::{Key, Texts, messages};
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::spec::Protocol;
-use zebu_core::typed::message::Transaction;
-use zebu_core::typed::view::{LogCell, ServerView};
+use zebu_core::sim::view::{LogCell, ServerView};
+use zebu_core::stream::message::Transaction;
 
 /// The most entries of a log that a picture shows.
 pub const MAX_SHOWN: usize = 12;

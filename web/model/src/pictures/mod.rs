@@ -28,8 +28,8 @@ use crate::texts::{Key, Texts};
 use crate::world::World;
 use std::rc::Rc;
 use zebu_core::id::ServerId;
+use zebu_core::sim::view::WorldView;
 use zebu_core::stream::Mirror;
-use zebu_core::typed::view::WorldView;
 
 /// The smallest type in front of a class, and elsewhere, in pixels.
 pub const CLASS_TYPE: f64 = 18.0;

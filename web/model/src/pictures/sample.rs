@@ -4,9 +4,9 @@ use zebu_core::config::MemberKind;
 use zebu_core::id::{Epoch, ServerId, SessionId, Zxid};
 use zebu_core::protocol_event::PhaseName;
 use zebu_core::sim::command::ClientId;
+use zebu_core::sim::view::*;
+use zebu_core::stream::message::{ClientRequest, Transaction};
 use zebu_core::time::Instant;
-use zebu_core::typed::message::{ClientRequest, Transaction};
-use zebu_core::typed::view::*;
 use zebu_core::wire::notification::Vote;
 
 /// Zxid `epoch:counter`.

@@ -3,9 +3,9 @@
 use crate::drawing::{Group, point};
 use crate::geometry::Point;
 use std::f64::consts::TAU;
+use zebu_core::sim::view::ServerView;
 use zebu_core::status::TimerKind;
 use zebu_core::time::Instant;
-use zebu_core::typed::view::ServerView;
 
 /// A timeout is shown once less than this share of it is left. Until then, heartbeats keep restarting it.
 pub const URGENT: f64 = 0.62;

@@ -4,7 +4,7 @@ use crate::quorum_rule::QuorumRule;
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::VoteCriterion;
-use zebu_core::typed::view::{DisplayState, ServerView, WorldView};
+use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
 use zebu_core::wire::notification::Vote;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,8 +3,8 @@
 use zebu_core::id::Epoch;
 use zebu_core::recipe;
 use zebu_core::sim::command::ClientId;
-use zebu_core::typed::view::protocol::Stage;
-use zebu_core::typed::view::{DisplayState, ServerView, WorldView};
+use zebu_core::sim::view::protocol::Stage;
+use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
 
 pub(super) const A: ClientId = ClientId(0);
 pub(super) const B: ClientId = ClientId(1);

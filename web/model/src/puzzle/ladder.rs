@@ -7,8 +7,8 @@ use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::view::protocol::Stage;
-use zebu_core::typed::view::{DisplayState, WorldView};
+use zebu_core::sim::view::protocol::Stage;
+use zebu_core::sim::view::{DisplayState, WorldView};
 
 pub use super::texts::HINTS;
 

@@ -5,7 +5,7 @@ use super::ladder::Puzzle;
 use zebu_core::id::ServerId;
 use zebu_core::scenario::{AllowedFault, Challenge};
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::view::WorldView;
+use zebu_core::sim::view::WorldView;
 
 /// With its links, because a finger can miss a line, and no line is drawn between two islands.
 pub fn of_server(view: &WorldView, server: ServerId) -> Vec<Command> {

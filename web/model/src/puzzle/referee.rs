@@ -7,9 +7,9 @@ use crate::world::World;
 use std::rc::Rc;
 use zebu_core::scenario::Challenge;
 use zebu_core::sim::command::Command;
+use zebu_core::sim::view::TransactionCache;
+use zebu_core::sim::view::WorldView;
 use zebu_core::time::Instant;
-use zebu_core::typed::view::TransactionCache;
-use zebu_core::typed::view::WorldView;
 
 const SECOND: u64 = 1_000_000;
 

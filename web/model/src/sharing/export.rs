@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 use zebu_core::collections::{BTreeMap, order};
-use zebu_core::typed::trace::{TraceEvent, TraceRecord};
-use zebu_core::typed::view::Place;
+use zebu_core::sim::trace::{TraceEvent, TraceRecord};
+use zebu_core::sim::view::Place;
 use zebu_scenario_file::saved_run::SavedRun;
 
 /// The messages in a Mermaid diagram: more can't be read.
@@ -38,7 +38,7 @@ enum Happening {
 
 /// An event as `zebu sim --trace` prints it.
 fn line(event: &TraceEvent) -> String {
-    zebu_core::sim::trace::TraceEvent::from(event.clone()).to_string()
+    event.to_string()
 }
 
 fn happening(event: &TraceEvent) -> Option<(Place, Happening)> {

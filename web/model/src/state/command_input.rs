@@ -9,8 +9,8 @@ use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
 use zebu_core::scenario::Setup;
 use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::view::{DisplayState, WorldView};
 use zebu_core::sim::{CommandError, PublishedBug, WorldSpec};
-use zebu_core::typed::view::{DisplayState, WorldView};
 
 /// The commands for a request of a client.
 pub(super) fn ask(

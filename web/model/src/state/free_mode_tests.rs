@@ -13,7 +13,7 @@ use zebu_core::id::ServerId;
 use zebu_core::recipe::State as RecipeState;
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::spec::Protocol;
-use zebu_core::typed::view::TranscriptEntry;
+use zebu_core::sim::view::TranscriptEntry;
 
 const A: ClientId = ClientId(0);
 const B: ClientId = ClientId(1);
@@ -237,7 +237,7 @@ fn no_caption_or_message_names_a_session_by_its_number() {
         let t = &reloaded.texts;
         let mut words = String::new();
         for record in reloaded.records() {
-            if let zebu_core::typed::trace::TraceEvent::Sent { message, .. } = &record.event {
+            if let zebu_core::sim::trace::TraceEvent::Sent { message, .. } = &record.event {
                 words += &messages::message(t, message);
             }
             words.extend(captions::caption(t, &record.event, 3).map(|caption| caption.text + &caption.why));

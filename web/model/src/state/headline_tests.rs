@@ -14,7 +14,7 @@ use zebu_core::collections::BTreeSet;
 use zebu_core::id::ServerId;
 use zebu_core::rng::Rng;
 use zebu_core::sim::command::Command;
-use zebu_core::typed::view::{DisplayState, LogCell, ServerView, WorldView};
+use zebu_core::sim::view::{DisplayState, LogCell, ServerView, WorldView};
 
 /// A headline, and the moment that it stands above.
 struct Claim<'a> {

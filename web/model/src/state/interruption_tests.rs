@@ -8,9 +8,9 @@ use crate::state::State;
 use crate::texts::Lang;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::DisplayState;
 use zebu_core::state_hash::StateHash;
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::DisplayState;
 
 const KILL: Action = Action::Command(Command::Kill { server: ServerId(4) });
 

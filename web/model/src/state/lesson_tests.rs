@@ -60,7 +60,7 @@ fn a_lesson_asks_shows_and_sums_up() {
 fn every_lesson_begins_with_servers_that_run_or_says_what_to_do() {
     for scenario in scenarios::all() {
         let state = open(scenario.name());
-        let up = state.view().servers.iter().any(|s| s.state != zebu_core::typed::view::DisplayState::Down);
+        let up = state.view().servers.iter().any(|s| s.state != zebu_core::sim::view::DisplayState::Down);
         assert!(up || state.pause_to_read().is_some(), "{}", scenario.name());
         assert!(state.passage().is_some_and(|p| p.next.is_some() && p.number == 1), "{}", scenario.name());
     }

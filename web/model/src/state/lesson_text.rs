@@ -11,7 +11,7 @@ use crate::state::question::{Answer, Challenge, Question, current_answer, curren
 use crate::state::reading::Reading;
 use crate::texts::{Key, Texts};
 use zebu_core::id::ServerId;
-use zebu_core::typed::view::{DisplayState, ServerView};
+use zebu_core::sim::view::{DisplayState, ServerView};
 
 /// What the caption area shows of a scenario.
 #[derive(Clone, Debug, PartialEq)]

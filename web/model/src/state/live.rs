@@ -20,9 +20,9 @@ use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::deployment::Deployment;
 use zebu_core::sim::origin::{Moment, MomentError};
+use zebu_core::sim::trace::TraceEvent;
 use zebu_core::stream::{ExtendedStep, Mirror, Source};
 use zebu_core::time::Instant;
-use zebu_core::typed::trace::TraceEvent;
 use zebu_live::incidents::{Chronicle, Witness};
 
 /// The steps that one frame plays to catch up.

@@ -2,7 +2,7 @@
 
 use crate::state::notice::Notice;
 use crate::texts::Key;
-use zebu_core::typed::view::{ServerView, WorldView};
+use zebu_core::sim::view::{ServerView, WorldView};
 
 const MEGABYTE: usize = 1_000_000;
 const DEFAULT_MEGABYTES: usize = 150;

@@ -19,8 +19,8 @@ use crate::state::timed_faults;
 use crate::texts::{Caption, Key, Texts, capital, captions, obstacles, seat};
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
+use zebu_core::sim::trace::TraceEvent;
 use zebu_core::stream::Presence;
-use zebu_core::typed::trace::TraceEvent;
 
 /// From this speed on, as a power of two, a wave is over before anybody can read of it.
 const HIGH_SPEED: i8 = 2;

@@ -9,7 +9,7 @@ use zebu_core::scenario::RunAction;
 use zebu_core::sim::CommandError;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::timed_fault::{FaultChange, TimedFaultError};
-use zebu_core::typed::view::MembersView;
+use zebu_core::sim::view::MembersView;
 
 /// Notices that only confirm what somebody has done. They disappear; errors stay while they are true.
 const CONFIRMATIONS: [Key; 5] =

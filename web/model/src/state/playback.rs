@@ -17,10 +17,10 @@ use zebu_core::scenario::{RunAction, Setup};
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::deployment::Deployment;
 use zebu_core::sim::timed_fault::ScheduledFault;
+use zebu_core::sim::trace::{TraceEvent, TraceRecord};
+use zebu_core::sim::view::{DisplayState, Flight, MembersView, ServerView, TransactionCache, WorldView};
 use zebu_core::stream::Mirror;
 use zebu_core::time::Instant;
-use zebu_core::typed::trace::{TraceEvent, TraceRecord};
-use zebu_core::typed::view::{DisplayState, Flight, MembersView, ServerView, TransactionCache, WorldView};
 
 /// Seconds after which a slider that is not moved any more stands still.
 const STILL: f64 = 0.12;

@@ -15,7 +15,7 @@ use crate::state::time_travel::{PendingRun, Return, TimeTravel};
 use crate::texts::Key;
 use zebu_core::scenario::{Run, RunAction, RunStep, Setup};
 use zebu_core::sim::WorldSpec;
-use zebu_core::typed::trace::TraceRecord;
+use zebu_core::sim::trace::TraceRecord;
 use zebu_scenario_file::saved_run::{Bookmark, SavedRun, Script};
 
 /// The last moment that can be edited. Each command replays the recording, and the page waits for that.

@@ -11,7 +11,7 @@ use zebu_core::id::ServerId;
 use zebu_core::scenario::RunAction;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::spec::Protocol;
-use zebu_core::typed::view::{DisplayState, WorldView};
+use zebu_core::sim::view::{DisplayState, WorldView};
 
 /// What one press skips of a run with timed faults.
 pub const SKIP_SECONDS: u32 = 10;

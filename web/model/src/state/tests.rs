@@ -8,7 +8,7 @@ use crate::state::{State, question};
 use crate::texts::Lang;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
-use zebu_core::typed::view::DisplayState;
+use zebu_core::sim::view::DisplayState;
 
 fn frames(state: &mut State, seconds: f64) {
     for _ in 0..(seconds * 30.0) as usize {

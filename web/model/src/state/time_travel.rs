@@ -12,8 +12,8 @@ use crate::texts::{Key, Texts, captions};
 use std::rc::Rc;
 use std::time::Duration;
 use zebu_core::sim::fault::ActiveFaults;
+use zebu_core::sim::view::{Upcoming, WorldView};
 use zebu_core::time::Instant;
-use zebu_core::typed::view::{Upcoming, WorldView};
 use zebu_scenario_file::saved_run::{Bookmark, SavedRun};
 
 /// Events that the future strip shows.

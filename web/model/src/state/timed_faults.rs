@@ -6,7 +6,7 @@ use crate::state::playback::Playback;
 use crate::texts::{Caption, Key, Texts, failures};
 use std::time::Duration;
 use zebu_core::scenario::RunAction;
-use zebu_core::typed::trace::TraceEvent;
+use zebu_core::sim::trace::TraceEvent;
 
 /// After this time, an event is of less interest than a fault that is still to come.
 const OLD_NEWS: Duration = Duration::from_millis(500);

@@ -12,7 +12,7 @@ use zebu_core::config::BrokenRule;
 use zebu_core::id::ServerId;
 use zebu_core::rng::Rng;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::view::{DisplayState, Place};
+use zebu_core::sim::view::{DisplayState, Place};
 
 fn text_in(state: &State, view: View) -> String {
     check::words(&Scene { size: (1920.0, 760.0), ..state.scene() }.draw(view))

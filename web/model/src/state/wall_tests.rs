@@ -10,7 +10,7 @@ use crate::state::welcome::ZNODE;
 use zebu_core::id::ServerId;
 use zebu_core::scenario::{Player, Progress};
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::view::ClientView;
+use zebu_core::sim::view::ClientView;
 
 const A: ClientId = ClientId(0);
 const B: ClientId = ClientId(1);

@@ -7,7 +7,7 @@ use crate::texts::Lang;
 use crate::texts::protocols::PROTOCOLS;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::message::MessageKind;
+use zebu_core::stream::message::MessageKind;
 
 const FRAME: f64 = 0.05;
 

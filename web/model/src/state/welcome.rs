@@ -8,8 +8,8 @@ use crate::islands;
 use crate::state::playback::Playback;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::view::{ClientView, DisplayState};
 use zebu_core::time::Instant;
-use zebu_core::typed::view::{ClientView, DisplayState};
 
 pub(super) const WRITER: ClientId = ClientId(0);
 

@@ -4,7 +4,7 @@ use crate::texts::next_event::place;
 use crate::texts::{Key, Texts};
 use zebu_core::id::ServerId;
 use zebu_core::sim::fault::{Fault, MessageAct, MessageRule, TimerAct};
-use zebu_core::typed::trace::SpaceNotice;
+use zebu_core::sim::trace::SpaceNotice;
 
 /// The caption of a fault, and what it means.
 pub fn caption(t: &Texts, fault: &Fault) -> (String, String) {

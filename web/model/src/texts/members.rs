@@ -5,7 +5,7 @@ use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::Command;
-use zebu_core::typed::message::{ClientRequest, ClientResponse};
+use zebu_core::stream::message::{ClientRequest, ClientResponse};
 use zebu_core::wire::client::Request;
 
 fn list(servers: &[ServerId]) -> String {

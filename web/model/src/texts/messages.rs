@@ -2,7 +2,7 @@
 
 use crate::texts::{Key, Texts, paths, responses};
 use zebu_core::client::command_line;
-use zebu_core::typed::message::{ClientResponse, Message, Subject, Transaction};
+use zebu_core::stream::message::{ClientResponse, Message, Subject, Transaction};
 use zebu_core::wire::client::{EventKind, WatcherEvent};
 use zebu_live::znodes::sequence;
 

@@ -2,9 +2,9 @@
 
 use crate::texts::messages;
 use crate::texts::{Key, Lang, Texts};
+use zebu_core::sim::view::Upcoming;
+use zebu_core::sim::view::{Flight, Place, WorldView};
 use zebu_core::status::Deadline;
-use zebu_core::typed::view::Upcoming;
-use zebu_core::typed::view::{Flight, Place, WorldView};
 
 pub fn place(t: &Texts, place: Place) -> String {
     match place {

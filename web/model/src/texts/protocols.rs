@@ -6,12 +6,12 @@ use crate::texts::{Caption, Key, Texts, capital};
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 use zebu_core::sim::spec::{Protocol, Retry};
-use zebu_core::typed::message::MessageKind;
-use zebu_core::typed::step::ProtocolStep;
-use zebu_core::typed::step::{AbortReason, StepValue};
-use zebu_core::typed::view::ProtocolView;
-use zebu_core::typed::view::protocol::Role;
-use zebu_core::typed::view::protocol::{Fact, Stage, StepKind};
+use zebu_core::sim::trace::step::ProtocolStep;
+use zebu_core::sim::trace::step::{AbortReason, StepValue};
+use zebu_core::sim::view::ProtocolView;
+use zebu_core::sim::view::protocol::Role;
+use zebu_core::sim::view::protocol::{Fact, Stage, StepKind};
+use zebu_core::stream::message::MessageKind;
 
 /// The caption of a turn.
 pub fn caption(t: &Texts, server: ServerId, note: &ProtocolStep) -> Caption {
@@ -174,7 +174,7 @@ pub fn protocol(t: &Texts, protocol: Protocol) -> String {
 mod tests {
     use super::*;
     use crate::texts::Lang;
-    use zebu_core::typed::view::protocol::RaftStep;
+    use zebu_core::sim::view::protocol::RaftStep;
 
     /// The names are made of parts, so that only a run through all of them shows a gap.
 

@@ -4,7 +4,7 @@ use crate::texts::{Key, Texts, members, paths};
 use zebu_core::client::{Ending, command_line};
 use zebu_core::error::ZkError;
 use zebu_core::id::SessionId;
-use zebu_core::typed::message::{ClientRequest, ClientResponse, Operation};
+use zebu_core::stream::message::{ClientRequest, ClientResponse, Operation};
 use zebu_core::wire::client::{OpResult, Response};
 use zebu_core::wire::record::Stat;
 

@@ -5,8 +5,8 @@ use zebu_core::error::ZkError;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::message::{ClientRequest, Operation};
-use zebu_core::typed::trace::{SessionChange, TraceEvent};
+use zebu_core::sim::trace::{SessionChange, TraceEvent};
+use zebu_core::stream::message::{ClientRequest, Operation};
 
 /// The znode that stands for the seat.
 pub const SEAT: &str = "/seat";

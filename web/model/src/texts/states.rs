@@ -1,7 +1,7 @@
 //! The names of a server's states.
 
 use crate::texts::Key;
-use zebu_core::typed::view::DisplayState;
+use zebu_core::sim::view::DisplayState;
 
 /// A state's name in style classes and data attributes.
 pub fn state_word(state: DisplayState) -> &'static str {

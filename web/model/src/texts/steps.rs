@@ -1,7 +1,7 @@
 //! For each step of a compared protocol, the keys of its caption and of its reason.
 
 use crate::texts::Key;
-use zebu_core::typed::view::protocol::{RaftStep, StepKind};
+use zebu_core::sim::view::protocol::{RaftStep, StepKind};
 
 pub(super) fn keys(step: StepKind) -> (Key, Key) {
     match step {

@@ -3,8 +3,8 @@
 use crate::widgets::context::use_lab;
 use yew::prelude::*;
 use zebu_core::id::{ServerId, Zxid};
+use zebu_core::sim::view::{ProtocolView, WorldView};
 use zebu_core::stream::{Mirror, Presence};
-use zebu_core::typed::view::{ProtocolView, WorldView};
 use zebu_lab_model::live::knowledge;
 use zebu_lab_model::texts::states::state_word;
 use zebu_lab_model::texts::{Key, protocols};

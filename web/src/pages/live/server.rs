@@ -3,8 +3,8 @@
 use super::{facts, gap, heading};
 use yew::prelude::*;
 use zebu_core::id::ServerId;
+use zebu_core::sim::view::ServerView;
 use zebu_core::stream::{Mirror, Presence, Sample};
-use zebu_core::typed::view::ServerView;
 use zebu_lab_model::live::{health, knowledge, wording as live};
 use zebu_lab_model::state::State;
 use zebu_lab_model::state::live::Live;

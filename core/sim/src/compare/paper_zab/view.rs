@@ -2,9 +2,9 @@
 
 use super::{Leadership, PaperZab, State};
 use crate::compare::machine::MachineView;
-use crate::sim::typed::view::{LogCell, ProtocolFigures};
 use crate::sim::view::DisplayState;
 use crate::sim::view::protocol::{Fact, Role, Stage};
+use crate::sim::view::{LogCell, ProtocolFigures};
 use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use alloc::vec::Vec;

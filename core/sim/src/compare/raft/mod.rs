@@ -14,7 +14,7 @@ use crate::compare::raft::replication::Leadership;
 use crate::compare::raft_messages::{Entry, RaftMsg, last};
 use crate::sim::initial_state::InitialServer;
 use crate::sim::spec::{ElectionTimeout, RaftRule};
-use crate::sim::typed::step::StepValue;
+use crate::sim::trace::step::StepValue;
 use crate::sim::view::protocol::RaftStep;
 use alloc::string::String;
 use alloc::vec::Vec;

@@ -5,7 +5,7 @@ use crate::compare::messages::{ModelMessage, RequestId, Write};
 use crate::compare::raft::{HEARTBEAT, Raft, State};
 use crate::compare::raft_messages::{Entry, RaftMsg, last};
 use crate::sim::spec::RaftRule;
-use crate::sim::typed::step::StepValue;
+use crate::sim::trace::step::StepValue;
 use crate::sim::view::protocol::RaftStep;
 use alloc::vec::Vec;
 use serde::Serialize;

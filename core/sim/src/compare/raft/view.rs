@@ -3,9 +3,9 @@
 use crate::compare::machine::{MachineView, Timer};
 use crate::compare::raft::{HEARTBEAT, Raft, State};
 use crate::compare::raft_messages::last;
-use crate::sim::typed::view::{LogCell, ProtocolFigures, ServerView};
 use crate::sim::view::DisplayState;
 use crate::sim::view::protocol::{Fact, Role, Stage};
+use crate::sim::view::{LogCell, ProtocolFigures, ServerView};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::sync::Arc;

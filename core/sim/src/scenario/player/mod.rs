@@ -7,7 +7,7 @@ use crate::scenario::facts::Facts;
 use crate::scenario::{Action, Condition, Run, RunAction, Selector};
 use crate::sim::command::Command;
 use crate::sim::timed_fault::FaultChange;
-use crate::sim::typed::trace::{TraceEvent, TraceRecord};
+use crate::sim::trace::{TraceEvent, TraceRecord};
 use crate::sim::view::Place;
 use crate::sim::{Stepped, WorldSpec};
 use alloc::format;
@@ -120,12 +120,7 @@ impl Player {
     }
 
     /// The records since the last call.
-    pub fn trace(&mut self) -> Vec<crate::sim::trace::TraceRecord> {
-        crate::sim::typed::released(self.typed_trace())
-    }
-
-    #[doc(hidden)]
-    pub fn typed_trace(&mut self) -> Vec<TraceRecord> {
+    pub fn trace(&mut self) -> Vec<TraceRecord> {
         self.collect();
         core::mem::take(&mut self.records)
     }
@@ -283,7 +278,7 @@ impl Player {
     }
 
     fn collect(&mut self) {
-        for record in self.world.typed_trace() {
+        for record in self.world.trace() {
             self.take_record(record);
         }
     }
@@ -309,7 +304,7 @@ impl Player {
             }
             _ => {}
         }
-        self.digest.value(&crate::sim::trace::TraceRecord::from(record.clone()));
+        self.digest.value(&(record.event_number, record.to_string()));
         self.records.push(record);
     }
 }

@@ -6,7 +6,7 @@ use crate::sim::islands;
 use crate::sim::net::{ConnKind, FRAME_LENGTH_BYTES, Net, Packet, Payload};
 use crate::sim::options::ClientReach;
 use crate::sim::process::Process;
-use crate::sim::typed::trace::{SessionChange, TraceEvent};
+use crate::sim::trace::{SessionChange, TraceEvent};
 use crate::sim::view::Place;
 use alloc::sync::Arc;
 use alloc::vec::Vec;

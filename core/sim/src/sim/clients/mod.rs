@@ -20,8 +20,8 @@ use crate::sim::context::Context;
 use crate::sim::net::Net;
 use crate::sim::process::Processes;
 use crate::sim::queue::Due;
-use crate::sim::typed::view::TranscriptEntry;
 use crate::sim::view::Place;
+use crate::sim::view::TranscriptEntry;
 use alloc::boxed::Box;
 use core::time::Duration;
 

@@ -5,7 +5,7 @@ use crate::sim::clients::events::REDIAL;
 use crate::sim::clients::requests::line_of;
 use crate::sim::clients::{ClientDriver, Clients};
 use crate::sim::command::ClientId;
-use crate::sim::typed::trace::TraceEvent;
+use crate::sim::trace::TraceEvent;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 use zebu_client::client::{Client, Ending, RequestError};

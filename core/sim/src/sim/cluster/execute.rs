@@ -5,7 +5,7 @@ use crate::sim::cluster::{Cluster, FollowUp};
 use crate::sim::command::Command;
 use crate::sim::context::SweepState;
 use crate::sim::servers::{Crash, ServerDriver};
-use crate::sim::typed::trace::TraceEvent;
+use crate::sim::trace::TraceEvent;
 use crate::sim::view::Place;
 use core::time::Duration;
 use zebu_client::client::command_line;

@@ -6,7 +6,7 @@ use crate::sim::command::fault::{MAX_LOSS_PERCENT, MessageRule};
 use crate::sim::context::Handled;
 use crate::sim::fault::{Fault, MAX_DURATION_MS, MessageAct, TimerAct};
 use crate::sim::net::{Direction, Position, Unsteadiness};
-use crate::sim::typed::trace::LossReason;
+use crate::sim::trace::LossReason;
 use crate::sim::view::Place;
 use core::time::Duration;
 use zebu_protocol::id::ServerId;

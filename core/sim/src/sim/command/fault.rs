@@ -265,14 +265,3 @@ pub struct FaultyServer {
     /// How late its next timer is noticed, milliseconds.
     pub stretched_ms: u32,
 }
-
-/// A future event, as it is planned now. A command or an earlier event may still change it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Upcoming {
-    /// When and where it happens, and what.
-    pub event: crate::sim::view::NextEvent,
-    /// The message that arrives, if it is one.
-    pub message: Option<u64>,
-    /// The timer that expires, if it is one.
-    pub timer: Option<zebu_protocol::status::Deadline>,
-}

@@ -8,7 +8,7 @@ use crate::sim::model::Model;
 use crate::sim::options::Options;
 use crate::sim::queue::Queue;
 use crate::sim::rule::Rule;
-use crate::sim::typed::trace::{TraceEvent, TraceRecord};
+use crate::sim::trace::{TraceEvent, TraceRecord};
 use crate::sim::view::Place;
 use alloc::boxed::Box;
 use alloc::string::String;

@@ -21,7 +21,6 @@ mod damage_matrix;
 
 pub use crate::sim::command::fault::{
     ActiveFaults, Fault, FaultyServer, MAX_DURATION_MS, MAX_RULES, MessageAct, MessageRule, TimerAct, UnsteadyLink,
-    Upcoming,
 };
 pub use failure_mode::{FailureMode, FailureModes};
 pub use random::{RandomFaults, bound, draw_spec};

@@ -51,7 +51,7 @@ fn a_proposer_begins_with_its_number_and_adopts_an_accepted_value() {
     world.run_until(Instant::ZERO + Duration::from_secs(1));
 
     let view = world.view();
-    assert_eq!((view.clients[0].transcript[0].answer.as_deref(), world.violated()), (Some("chosen: X"), None));
+    assert_eq!((view.clients[0].transcript[0].response_text().as_deref(), world.violated()), (Some("chosen: X"), None));
     assert_eq!(view.servers[4].accepted, Epoch(42));
 }
 

@@ -3,7 +3,7 @@
 
 use crate::sim::context::Context;
 use crate::sim::net::{Conn, ConnKind, Net};
-use crate::sim::typed::trace::{LossReason, TraceEvent};
+use crate::sim::trace::{LossReason, TraceEvent};
 use crate::sim::view::Place;
 use alloc::format;
 use zebu_protocol::id::ServerId;

@@ -3,7 +3,7 @@
 use crate::sim::actor::Actors;
 use crate::sim::context::Context;
 use crate::sim::net::{Direction, Net, Packet};
-use crate::sim::typed::view::Flight;
+use crate::sim::view::Flight;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use zebu_protocol::collections::order;

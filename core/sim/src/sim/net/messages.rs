@@ -5,7 +5,7 @@ use crate::sim::context::Context;
 use crate::sim::net::{ChannelId, Direction, Net, Packet, Payload, describe};
 use crate::sim::rule::Rule;
 use crate::sim::spec::Fidelity;
-use crate::sim::typed::trace::{LossReason, TraceEvent};
+use crate::sim::trace::{LossReason, TraceEvent};
 use crate::sim::view::Place;
 use alloc::format;
 use alloc::sync::Arc;

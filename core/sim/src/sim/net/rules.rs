@@ -6,7 +6,7 @@ use crate::sim::command::fault::{MAX_RULES, MessageAct, MessageRule};
 use crate::sim::context::Context;
 use crate::sim::net::{Direction, Net};
 use crate::sim::queue::Due;
-use crate::sim::typed::trace::TraceEvent;
+use crate::sim::trace::TraceEvent;
 use crate::sim::view::Place;
 use zebu_stream::message::Message;
 

@@ -50,12 +50,13 @@ impl Watched {
     fn run(&mut self, ms: u64) {
         run(&mut self.world, ms);
         for record in self.world.trace() {
-            let (server, peer, kind, label, item): (_, _, _, _, fn(ServerMessage) -> Item) = match record.event {
-                TraceEvent::Sent { from, to, kind, label, .. } => (from, to, kind, label, Item::Sent),
-                TraceEvent::Delivered { from, to, kind, label, .. } => (to, from, kind, label, Item::Received),
+            let (server, peer, message, item): (_, _, _, fn(ServerMessage) -> Item) = match record.event {
+                TraceEvent::Sent { from, to, message, .. } => (from, to, message, Item::Sent),
+                TraceEvent::Delivered { from, to, message, .. } => (to, from, message, Item::Received),
                 _ => continue,
             };
             if let (Place::Server(server), Place::Server(peer)) = (server, peer) {
+                let (kind, label) = (message.kind.name().into(), message.subject.label());
                 let message = ServerMessage { peer, kind, label, epoch: None, reply: false, heartbeat: false };
                 self.mirror.apply(&ServerStep { at: record.at, server, items: vec![item(message)] });
             }

@@ -4,7 +4,7 @@ use crate::sim::disk::{Loss, Media};
 use crate::sim::rule::Rule;
 use crate::sim::servers::ServerDriver;
 use crate::sim::spec::Fidelity;
-use crate::sim::typed::trace::{LossReason, TraceEvent};
+use crate::sim::trace::{LossReason, TraceEvent};
 use alloc::format;
 use alloc::string::String;
 use bytes::BytesMut;

@@ -5,7 +5,7 @@ use crate::sim::command::DiskDamage;
 use crate::sim::disk::{Disk, Media};
 use crate::sim::options::Options;
 use crate::sim::servers::ServerDriver;
-use crate::sim::typed::trace::TraceEvent;
+use crate::sim::trace::TraceEvent;
 use alloc::string::{String, ToString};
 use bytes::{Bytes, BytesMut};
 use zebu_protocol::disk::snapshot::{Snapshot, SnapshotWriter};
@@ -163,9 +163,9 @@ mod tests {
         assert_eq!(world.command(&damage), Err(CommandError::Running(server)));
         world.command(&Command::Kill { server }).unwrap();
         world.command(&damage).unwrap();
-        world.typed_trace();
+        world.trace();
         world.command(&Command::Restart { server }).unwrap();
-        let trace = world.typed_trace();
+        let trace = world.trace();
         let refused = trace.iter().any(|r| {
             matches!(&r.event, TraceEvent::SnapshotRefused { refused, used, .. }
             if *refused == before.snapshot && *used < before.snapshot)
@@ -179,14 +179,14 @@ mod tests {
 
     /// The events about data loss at server 1.
     fn data_loss_events(world: &mut World) -> Vec<String> {
-        let about = |record: &crate::sim::typed::trace::TraceRecord| match &record.event {
+        let about = |record: &crate::sim::trace::TraceRecord| match &record.event {
             TraceEvent::Note {
                 server: ServerId(1),
                 what: note @ (ProtocolEvent::IntegrityLost { .. } | ProtocolEvent::IntegrityRestored { .. }),
             } => Some(note.to_string()),
             _ => None,
         };
-        world.typed_trace().iter().filter_map(about).collect()
+        world.trace().iter().filter_map(about).collect()
     }
 
     #[test]
@@ -206,7 +206,7 @@ mod tests {
                 world.cluster.servers.processes[0].disk.forget_older();
             }
             world.command(&Command::Damage { server, what }).unwrap();
-            world.typed_trace();
+            world.trace();
             world.command(&Command::Restart { server }).unwrap();
             world.run_until(world.now() + Duration::from_secs(3));
             let said = data_loss_events(&mut world);
@@ -229,7 +229,7 @@ mod tests {
             assert_eq!(world.view().servers[0].tree_digest, before.tree_digest);
             // And its disk has everything again.
             world.command(&Command::Kill { server }).unwrap();
-            world.typed_trace();
+            world.trace();
             world.command(&Command::Restart { server }).unwrap();
             assert_eq!(data_loss_events(&mut world), Vec::<String>::new());
             world.run_until(world.now() + Duration::from_secs(5));

@@ -6,7 +6,7 @@ use crate::sim::disk::DiskDone;
 use crate::sim::net::{ConnKind, Net};
 use crate::sim::servers::stall::Work;
 use crate::sim::servers::{Crash, ServerDriver, Servers};
-use crate::sim::typed::trace::TraceEvent;
+use crate::sim::trace::TraceEvent;
 use alloc::format;
 use alloc::string::ToString;
 use alloc::vec::Vec;

@@ -6,7 +6,7 @@ use crate::sim::fault::TimerAct;
 use crate::sim::net::Net;
 use crate::sim::process::Process;
 use crate::sim::servers::{Crash, ServerDriver, Servers};
-use crate::sim::typed::trace::TraceEvent;
+use crate::sim::trace::TraceEvent;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;

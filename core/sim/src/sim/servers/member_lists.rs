@@ -5,7 +5,7 @@
 
 use crate::sim::context::Context;
 use crate::sim::servers::Servers;
-use crate::sim::typed::trace::TraceEvent;
+use crate::sim::trace::TraceEvent;
 use alloc::format;
 use core::time::Duration;
 use zebu_protocol::config::Ensemble;

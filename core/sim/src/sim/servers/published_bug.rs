@@ -4,7 +4,7 @@
 use crate::sim::PublishedBug;
 use crate::sim::process::Process;
 use crate::sim::servers::ServerDriver;
-use crate::sim::typed::view::ServerView;
+use crate::sim::view::ServerView;
 use zebu_protocol::effect::Record;
 use zebu_protocol::id::Lsn;
 use zebu_protocol::input::Input;

@@ -10,7 +10,7 @@ use crate::sim::queue::Due;
 use crate::sim::rule::Rule;
 use crate::sim::running_snapshot::{Destination, RunningSnapshot};
 use crate::sim::servers::ServerDriver;
-use crate::sim::typed::trace::TraceEvent;
+use crate::sim::trace::TraceEvent;
 use alloc::format;
 use alloc::string::{String, ToString};
 use bytes::Bytes;

@@ -8,7 +8,7 @@ use crate::sim::process::Process;
 use crate::sim::process::space::Sizes;
 use crate::sim::queue::Due;
 use crate::sim::servers::{Crash, ServerDriver, Servers};
-use crate::sim::typed::trace::{SpaceNotice, TraceEvent};
+use crate::sim::trace::{SpaceNotice, TraceEvent};
 use zebu_protocol::id::{ServerId, Zxid};
 use zebu_protocol::input::Input;
 

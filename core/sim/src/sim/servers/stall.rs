@@ -6,7 +6,7 @@
 use crate::sim::context::{Context, Handled};
 use crate::sim::queue::Due;
 use crate::sim::servers::{ServerDriver, Servers};
-use crate::sim::typed::trace::TraceEvent;
+use crate::sim::trace::TraceEvent;
 use alloc::format;
 use zebu_protocol::id::ServerId;
 

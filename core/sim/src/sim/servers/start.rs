@@ -8,7 +8,7 @@ use crate::sim::process::apache_election::ApacheElection;
 use crate::sim::rule::Rule;
 use crate::sim::servers::verdict::Beginning;
 use crate::sim::servers::{ServerDriver, Servers};
-use crate::sim::typed::trace::TraceEvent;
+use crate::sim::trace::TraceEvent;
 use crate::sim::view::{Place, ReadView};
 use alloc::format;
 use alloc::string::String;

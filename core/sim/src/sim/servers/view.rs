@@ -3,8 +3,8 @@
 use crate::sim::context::Context;
 use crate::sim::process::Process;
 use crate::sim::servers::Servers;
-use crate::sim::typed::view::{LogCell, ServerView, TransactionCache};
 use crate::sim::view::{ConfigView, DiskView, DisplayState, MembersView, ServerDetails, SessionView, data};
+use crate::sim::view::{LogCell, ServerView, TransactionCache};
 use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::{String, ToString};

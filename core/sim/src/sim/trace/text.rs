@@ -1,13 +1,14 @@
 //! Trace records and commands as lines of text.
 
 use crate::sim::command::{Command, DiskDamage};
-use crate::sim::trace::{LossReason, SessionChange, TraceEvent, TraceRecord};
+use crate::sim::trace::{LossReason, SessionChange, SpaceNotice, StreamNotice, TraceEvent, TraceRecord};
 use crate::sim::view::Place;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt;
 use zebu_protocol::config::MemberKind;
+use zebu_protocol::id::ServerId;
 use zebu_protocol::wire::client::EventKind;
 
 const MICROS_PER_SECOND: u64 = 1_000_000;
@@ -50,8 +51,12 @@ impl fmt::Display for TraceEvent {
                 write!(f, "server {server}'s disk has synced everything up to {upto} ({records} records)")
             }
             TraceEvent::Compacted { server, upto } => write!(f, "server {server} has a snapshot of {upto}"),
-            TraceEvent::Sent { from, to, kind, label, .. } => write!(f, "{from} -> {to}: {kind} {label}"),
-            TraceEvent::Delivered { from, to, kind, label, .. } => write!(f, "{to} <- {from}: {kind} {label}"),
+            TraceEvent::Sent { from, to, message, .. } => {
+                write!(f, "{from} -> {to}: {} {}", message.kind, message.subject.label())
+            }
+            TraceEvent::Delivered { from, to, message, .. } => {
+                write!(f, "{to} <- {from}: {} {}", message.kind, message.subject.label())
+            }
             TraceEvent::Lost { from, to, kind, why, .. } => {
                 let why = match why {
                     LossReason::ConnectionClosed => "the connection is closed",
@@ -62,12 +67,14 @@ impl fmt::Display for TraceEvent {
                 };
                 write!(f, "{from} -x {to}: {kind} is lost: {why}")
             }
-            TraceEvent::Asked { client, server: Some(server), line } => {
-                write!(f, "client {client} requests from server {server}: {line}")
+            TraceEvent::Asked { client, server: Some(server), request } => {
+                write!(f, "client {client} requests from server {server}: {}", request.line)
             }
-            TraceEvent::Asked { client, server: None, line } => write!(f, "client {client} requests: {line}"),
-            TraceEvent::Answered { client, line, answer, .. } => {
-                write!(f, "client {client} gets: {line} = {answer}")
+            TraceEvent::Asked { client, server: None, request } => {
+                write!(f, "client {client} requests: {}", request.line)
+            }
+            TraceEvent::Answered { client, request, response, .. } => {
+                write!(f, "client {client} gets: {} = {}", request.line, response.label())
             }
             TraceEvent::WatchFired { client, kind, path } => {
                 let what = match kind {
@@ -99,8 +106,30 @@ impl fmt::Display for TraceEvent {
             TraceEvent::ProtocolStep { server, what } => write!(f, "server {server} {what}"),
             TraceEvent::ProtocolViolation { rule, detail } => write!(f, "RULE BROKEN: {rule}: {detail}"),
             TraceEvent::Failure { what } => write!(f, "*** {what}"),
+            TraceEvent::Stream { server, what } => {
+                write!(f, "*** the stream of server {server} {}", stream_text(*what))
+            }
+            TraceEvent::Space { server, what } => write!(f, "*** {}", space_text(*server, *what)),
             TraceEvent::Violation { rule, detail } => write!(f, "RULE BROKEN: {}: {detail}", rule.text()),
         }
+    }
+}
+
+fn space_text(server: ServerId, notice: SpaceNotice) -> String {
+    match notice {
+        SpaceNotice::DiskFilled { left: 0 } => format!("other files fill server {server}'s disk"),
+        SpaceNotice::DiskFilled { left } => format!("other files leave {left} bytes of server {server}'s disk"),
+        SpaceNotice::DiskFreed => format!("server {server}'s disk has room again"),
+        SpaceNotice::OutOfMemory => format!("server {server} is out of memory"),
+    }
+}
+
+fn stream_text(notice: StreamNotice) -> &'static str {
+    match notice {
+        StreamNotice::Silent => "is silent",
+        StreamNotice::Summarising => "leaves out single writes",
+        StreamNotice::Complete => "has all writes again",
+        StreamNotice::Gap => "has a gap",
     }
 }
 

@@ -1,12 +1,7 @@
 //! The roles, stages, facts and steps of the protocols that the lab compares with ZooKeeper: Raft, Paxos, Zab as
 //! published, and two-phase and three-phase commit. Each has a stable name for translation, and an English text.
 
-use alloc::format;
-use alloc::string::String;
-use alloc::vec::Vec;
-use core::fmt;
 use serde::{Deserialize, Serialize};
-use zebu_protocol::id::{Epoch, ServerId};
 
 macro_rules! names {
     ($(#[$doc:meta])* $kind:ident { $($name:ident = $code:literal, $text:literal;)* }) => {
@@ -226,61 +221,5 @@ impl Stage {
     /// Whether the server is bound by its vote and has to wait for the decision.
     pub const fn binds(self) -> bool {
         matches!(self, Stage::Prepared | Stage::PreCommitted | Stage::Blocked)
-    }
-}
-
-/// A step that one server has made.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ProtocolStep {
-    /// The kind of step.
-    #[serde(rename = "turn")]
-    pub kind: StepKind,
-    /// The transaction, proposal number or epoch that the step is about. For Raft, the name of the `RaftStep` follows
-    /// after a space: `2:5 commits`.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub id: String,
-    /// The value it is about.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub value: String,
-    /// The servers it comes from or goes to.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub by: Vec<ServerId>,
-}
-
-impl ProtocolStep {
-    /// A step of Raft in a term, or about an entry.
-    pub fn of_raft(step: RaftStep, about: impl fmt::Display, value: String, by: Vec<ServerId>) -> ProtocolStep {
-        ProtocolStep { kind: step.kind(), id: format!("{about} {}", step.name()), value, by }
-    }
-
-    /// If it is a step of Raft: which one, and the term or the entry that it is about.
-    pub fn raft(&self) -> Option<(RaftStep, &str)> {
-        let (about, name) = self.id.split_once(' ')?;
-        RaftStep::ALL.iter().find(|step| step.name() == name).map(|step| (*step, about))
-    }
-
-    /// The number of the transaction, ballot or epoch, which determines the colour.
-    pub fn number(&self) -> Option<Epoch> {
-        self.id.split([':', ' ']).next()?.parse().ok().map(Epoch)
-    }
-}
-
-impl fmt::Display for ProtocolStep {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (text, about) = match self.raft() {
-            Some((step, about)) => (step.text(), about),
-            None => (self.kind.text(), self.id.as_str()),
-        };
-        f.write_str(text)?;
-        for part in [about, &self.value] {
-            if !part.is_empty() {
-                write!(f, " {part}")?;
-            }
-        }
-        if !self.by.is_empty() {
-            let by: Vec<String> = self.by.iter().map(|server| format!("{server}")).collect();
-            write!(f, " ({})", by.join(", "))?;
-        }
-        Ok(())
     }
 }

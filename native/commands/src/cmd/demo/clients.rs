@@ -10,7 +10,7 @@ use zebu_client::client::{Answer, ClientEvent, ConnectString, HostPort, RequestE
 use zebu_protocol::id::ServerId;
 use zebu_protocol::wire::client::Request;
 use zebu_server::support::task;
-use zebu_stream::{ClientId, ClientView, Item, TranscriptEntry};
+use zebu_stream::{ClientId, Item, ReportedClient, TranscriptLine};
 
 /// One client for each letter.
 const MAX_CLIENTS: u32 = 26;
@@ -70,7 +70,7 @@ struct Client {
     servers: BTreeMap<ServerId, HostPort>,
     collector: Collector,
     id: ClientId,
-    transcript: VecDeque<TranscriptEntry>,
+    transcript: VecDeque<TranscriptLine>,
     waiting: Option<String>,
     has_ended: bool,
 }
@@ -145,12 +145,12 @@ impl Client {
         if self.transcript.len() == LINES {
             self.transcript.pop_front();
         }
-        self.transcript.push_back(TranscriptEntry { line, answer: None, failed: false, event });
+        self.transcript.push_back(TranscriptLine { line, answer: None, failed: false, event });
     }
 
-    fn view(&self) -> ClientView {
+    fn view(&self) -> ReportedClient {
         let status = self.handle.status();
-        ClientView {
+        ReportedClient {
             id: self.id,
             server: self.servers.iter().find(|(_, host)| Some(*host) == status.host.as_ref()).map(|(id, _)| *id),
             connected: status.state.is_served() && !self.has_ended,

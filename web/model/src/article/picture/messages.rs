@@ -9,9 +9,9 @@ use crate::pictures::stage::traffic::{Traffic, requested};
 use crate::texts::seat::SEAT;
 use crate::texts::{Key, Texts};
 use zebu_core::id::ServerId;
+use zebu_core::sim::view::{Flight, Place};
+use zebu_core::stream::message::{Message, MessageKind, Operation, Subject, Transaction};
 use zebu_core::time::Instant;
-use zebu_core::typed::message::{Message, MessageKind, Operation, Subject, Transaction};
-use zebu_core::typed::view::{Flight, Place};
 
 /// What stands on a message.
 enum Words {

@@ -19,7 +19,7 @@ use crate::pictures::stage::traffic::Traffic;
 use crate::texts::Texts;
 use places::Places;
 use std::rc::Rc;
-use zebu_core::typed::view::Flight;
+use zebu_core::sim::view::Flight;
 
 /// What a picture is made from.
 #[derive(Clone, Copy)]

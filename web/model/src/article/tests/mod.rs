@@ -17,7 +17,7 @@ use crate::texts::{Lang, Texts};
 use crate::world::World;
 use zebu_core::id::ServerId;
 use zebu_core::rng::Rng;
-use zebu_core::typed::view::WorldView;
+use zebu_core::sim::view::WorldView;
 
 const ENGLISH: &str = include_str!(concat!(env!("ZEBU_STATIC"), "/article/en.md"));
 const CHINESE: &str = include_str!(concat!(env!("ZEBU_STATIC"), "/article/zh.md"));

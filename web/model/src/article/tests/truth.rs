@@ -11,9 +11,9 @@ use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::protocol_event::{ProtocolEvent, SyncKind, VoteCriterion};
 use zebu_core::recipe::State;
 use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::{ClientView, DisplayState, ServerView, WorldView};
 use zebu_core::time::Instant;
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::{ClientView, DisplayState, ServerView, WorldView};
 
 const ONE: ServerId = ServerId(1);
 const TWO: ServerId = ServerId(2);

@@ -14,9 +14,9 @@ use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::recipe;
 use zebu_core::scenario::RunAction;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::message::{ClientResponse, Transaction};
-use zebu_core::typed::trace::{TraceEvent, TraceRecord};
-use zebu_core::typed::view::{ServerView, WorldView};
+use zebu_core::sim::trace::{TraceEvent, TraceRecord};
+use zebu_core::sim::view::{ServerView, WorldView};
+use zebu_core::stream::message::{ClientResponse, Transaction};
 
 #[derive(Clone)]
 pub(super) struct Witness {
@@ -81,7 +81,7 @@ impl Witness {
     }
 
     fn take_records(&mut self) {
-        for record in self.world.typed_trace() {
+        for record in self.world.trace() {
             match record.event {
                 TraceEvent::Sent { .. } | TraceEvent::Delivered { .. } | TraceEvent::Lost { .. } => continue,
                 TraceEvent::Note { what: ProtocolEvent::Proposed { .. }, .. } => self.look(),

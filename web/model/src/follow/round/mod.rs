@@ -19,7 +19,7 @@ use zebu_core::id::ServerId;
 use zebu_core::protocol_event::VoteCriterion;
 use zebu_core::rng::Rng;
 use zebu_core::scenario::Run;
-use zebu_core::typed::view::{DisplayState, Place, WorldView};
+use zebu_core::sim::view::{DisplayState, Place, WorldView};
 
 /// Even the rarest choice takes only a few situations to find.
 const MAX_SITUATIONS: usize = 400;

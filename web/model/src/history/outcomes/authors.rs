@@ -4,8 +4,8 @@
 use zebu_core::client::command_line;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::ClientId;
-use zebu_core::typed::message::Transaction;
-use zebu_core::typed::view::{ClientView, WorldView};
+use zebu_core::sim::view::{ClientView, WorldView};
+use zebu_core::stream::message::Transaction;
 use zebu_core::wire::client::Request;
 
 /// The client that has sent this server a request that `fits`, and has no answer yet.

@@ -19,9 +19,9 @@ use zebu_core::error::ZkError;
 use zebu_core::id::{Epoch, ServerId, SessionId, Zxid};
 use zebu_core::protocol_event::{StandDown, SyncKind};
 use zebu_core::sim::command::ClientId;
+use zebu_core::sim::trace::TraceRecord;
+use zebu_core::stream::message::{ClientRequest, ClientResponse, Transaction};
 use zebu_core::time::Instant;
-use zebu_core::typed::message::{ClientRequest, ClientResponse, Transaction};
-use zebu_core::typed::trace::TraceRecord;
 use zebu_core::wire::client::EventKind;
 
 /// About how many bytes a state of the observer takes.

@@ -3,7 +3,7 @@
 use crate::islands::{self, Island};
 use crate::quorum_rule::QuorumRule;
 use zebu_core::id::ServerId;
-use zebu_core::typed::view::{DisplayState, ServerView, WorldView};
+use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
 
 /// The running servers of one island. Without a partition, there is only one side.
 #[derive(Clone, Debug, PartialEq, Eq)]

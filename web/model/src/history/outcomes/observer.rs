@@ -15,10 +15,10 @@ use zebu_core::id::{Epoch, ServerId, SessionId, Zxid};
 use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::spec::Protocol;
+use zebu_core::sim::trace::{SessionChange, TraceEvent, TraceRecord};
+use zebu_core::sim::view::{Place, ServerView, TransactionCache, WorldView};
+use zebu_core::stream::message::{MessageKind, Operation, Subject, Transaction};
 use zebu_core::time::Instant;
-use zebu_core::typed::message::{MessageKind, Operation, Subject, Transaction};
-use zebu_core::typed::trace::{SessionChange, TraceEvent, TraceRecord};
-use zebu_core::typed::view::{Place, ServerView, TransactionCache, WorldView};
 use zebu_core::wire::client::Request;
 
 /// What has to be remembered from one move to the next.

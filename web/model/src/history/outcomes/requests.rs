@@ -7,8 +7,8 @@ use std::sync::Arc;
 use zebu_core::client::command_line;
 use zebu_core::error::ZkError;
 use zebu_core::sim::command::ClientId;
+use zebu_core::stream::message::{ClientRequest, ClientResponse, Operation, Transaction};
 use zebu_core::time::Instant;
-use zebu_core::typed::message::{ClientRequest, ClientResponse, Operation, Transaction};
 
 /// Oldest first.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -5,8 +5,8 @@ use super::{OutcomeKind, Write};
 use std::rc::Rc;
 use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::sim::command::ClientId;
-use zebu_core::typed::message::Transaction;
-use zebu_core::typed::view::{ServerView, WorldView};
+use zebu_core::sim::view::{ServerView, WorldView};
+use zebu_core::stream::message::Transaction;
 
 /// Real servers can have thousands of writes under way. The later ones get no outcomes.
 const MAX_OPEN_WRITES: usize = 64;

@@ -6,7 +6,7 @@ use crate::texts::{Key, Texts};
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::{ProtocolEvent, StandDown};
 use zebu_core::sim::command::ClientId;
-use zebu_core::typed::trace::{SessionChange, TraceEvent};
+use zebu_core::sim::trace::{SessionChange, TraceEvent};
 
 /// It runs down in so many steps, so that the page isn't drawn anew in every frame.
 const STEPS: f64 = 30.0;

@@ -8,9 +8,9 @@ use crate::history::timeline::Timeline;
 use crate::history::waves::{FailoverStep, Repair, Wave, WaveKind, WriteStep};
 use crate::texts::{Caption, Key, Texts, captions, seat};
 use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::typed::message::Transaction;
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::Place;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::Place;
+use zebu_core::stream::message::Transaction;
 
 /// How many further outcomes of one move get their sentences in the second line. More are summarised.
 const MAX_FURTHER_OUTCOMES: usize = 2;

@@ -6,8 +6,8 @@ use crate::texts::{Caption, Key, Texts, captions, messages, responses};
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
 use zebu_core::sim::command::ClientId;
-use zebu_core::typed::message::{ClientRequest, Transaction};
-use zebu_core::typed::trace::TraceEvent;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::stream::message::{ClientRequest, Transaction};
 
 /// `need` is the size of a quorum, and `is_split` tells whether servers run on more than one side.
 pub fn caption(t: &Texts, outcome: &OutcomeKind, need: usize, is_split: bool) -> Caption {

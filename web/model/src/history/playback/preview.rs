@@ -23,9 +23,9 @@ use zebu_core::collections::order;
 use zebu_core::error::ZkError;
 use zebu_core::scenario::RunAction;
 use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::trace::{SessionChange, TraceEvent};
+use zebu_core::sim::view::TransactionCache;
 use zebu_core::time::Instant;
-use zebu_core::typed::trace::{SessionChange, TraceEvent};
-use zebu_core::typed::view::TransactionCache;
 
 /// Outside of a passage, the most seconds up to the last wave of one look ahead. That is enough for a failover
 /// with its timeouts.

@@ -2,7 +2,7 @@
 
 use crate::history::timeline::{StepResult, Timeline};
 use crate::puzzle::referee::Verdict;
-use zebu_core::typed::trace::TraceEvent;
+use zebu_core::sim::trace::TraceEvent;
 
 /// Simulated microseconds after an event with a caption, from which on the run only waits for a timeout.
 const SETTLED: u64 = 40_000;

@@ -8,7 +8,7 @@ use crate::texts::{Caption, Key, Texts, capital, responses};
 use crate::world::World;
 use zebu_core::id::ServerId;
 use zebu_core::recipe::{Kind, State};
-use zebu_core::typed::view::{LogCell, ServerView, WorldView};
+use zebu_core::sim::view::{LogCell, ServerView, WorldView};
 
 /// How many outcomes back a waiting write is looked for.
 const LOOK_BACK: usize = 64;

@@ -12,8 +12,8 @@ use crate::texts::Key;
 use zebu_core::collections::order;
 use zebu_core::disk::names::{self, Compression};
 use zebu_core::id::Zxid;
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::{ReadView, ServerView};
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::{ReadView, ServerView};
 
 /// The width that a file would like, in type sizes.
 const FILE_WIDTH: f64 = 8.6;

@@ -3,8 +3,8 @@
 use crate::history::event_index::Entry;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::typed::step::ProtocolStep;
-use zebu_core::typed::trace::TraceEvent;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::trace::step::ProtocolStep;
 
 /// A picture looks no further back, so that a long run draws as fast as a short one.
 pub const MAX_EVENTS: usize = 20_000;

@@ -11,7 +11,7 @@ use crate::pictures::{Scene, log_entries};
 use crate::texts::Key;
 use zebu_core::collections::order;
 use zebu_core::id::{ServerId, Zxid};
-use zebu_core::typed::view::{ConfigView, MembersView, WorldView};
+use zebu_core::sim::view::{ConfigView, MembersView, WorldView};
 
 /// Servers with a frame around them.
 #[derive(Default)]

@@ -13,10 +13,10 @@ use crate::texts::messages;
 use zebu_core::id::ServerId;
 use zebu_core::id::Zxid;
 use zebu_core::sim::spec::Protocol;
-use zebu_core::typed::step::ProtocolStep;
-use zebu_core::typed::step::StepValue;
-use zebu_core::typed::view::protocol::{Stage, StepKind};
-use zebu_core::typed::view::{DisplayState, ServerView};
+use zebu_core::sim::trace::step::ProtocolStep;
+use zebu_core::sim::trace::step::StepValue;
+use zebu_core::sim::view::protocol::{Stage, StepKind};
+use zebu_core::sim::view::{DisplayState, ServerView};
 
 /// The state of a server in one phase of a transaction.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -66,7 +66,7 @@ struct Milestones {
 
 struct Transaction<'a> {
     id: Zxid,
-    write: &'a zebu_core::typed::message::Transaction,
+    write: &'a zebu_core::stream::message::Transaction,
     participants: usize,
     /// Oldest first.
     steps: Vec<(ServerId, &'a ProtocolStep)>,

@@ -13,10 +13,10 @@ use crate::texts::Key;
 use crate::texts::{messages, protocols};
 use zebu_core::collections::order;
 use zebu_core::id::{Epoch, ServerId};
-use zebu_core::typed::step::ProtocolStep;
-use zebu_core::typed::step::StepValue;
-use zebu_core::typed::view::protocol::{Fact, StepKind};
-use zebu_core::typed::view::{LogCell, ServerView};
+use zebu_core::sim::trace::step::ProtocolStep;
+use zebu_core::sim::trace::step::StepValue;
+use zebu_core::sim::view::protocol::{Fact, StepKind};
+use zebu_core::sim::view::{LogCell, ServerView};
 
 /// The most proposal numbers that are shown, and the width of each in type sizes.
 const MAX_COLUMNS: usize = 4;

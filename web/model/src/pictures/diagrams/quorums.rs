@@ -6,10 +6,10 @@ use crate::texts::protocols;
 use crate::texts::{Key, Texts};
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::typed::step::ProtocolStep;
-use zebu_core::typed::step::{StepId, StepValue};
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::protocol::{RaftStep, StepKind};
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::trace::step::ProtocolStep;
+use zebu_core::sim::trace::step::{StepId, StepValue};
+use zebu_core::sim::view::protocol::{RaftStep, StepKind};
 
 /// What a quorum has done.
 #[derive(Clone, Copy)]

@@ -12,8 +12,8 @@ use crate::texts::Key;
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
 use zebu_core::sim::spec::Protocol;
-use zebu_core::typed::view::protocol::{Fact, Role};
-use zebu_core::typed::view::{DisplayState, ProtocolView, ServerView, WorldView};
+use zebu_core::sim::view::protocol::{Fact, Role};
+use zebu_core::sim::view::{DisplayState, ProtocolView, ServerView, WorldView};
 
 /// In type sizes: the width of the names of rows, and the height of servers that stand side by side.
 pub const NAME_WIDTH: f64 = 8.8;

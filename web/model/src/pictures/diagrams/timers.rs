@@ -10,12 +10,12 @@ use crate::pictures::colours::epoch_class;
 use crate::texts::{Key, Texts};
 use zebu_core::collections::order;
 use zebu_core::protocol_event::{ProtocolEvent, StandDown};
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::Upcoming;
+use zebu_core::sim::view::protocol::RaftStep;
+use zebu_core::sim::view::{ClientView, DisplayState, Place, ServerView};
 use zebu_core::status::TimerKind;
 use zebu_core::time::Instant;
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::Upcoming;
-use zebu_core::typed::view::protocol::RaftStep;
-use zebu_core::typed::view::{ClientView, DisplayState, Place, ServerView};
 
 /// Sessions fill the diagram up to this many rows. At least one is shown.
 const MAX_ROWS: usize = 9;

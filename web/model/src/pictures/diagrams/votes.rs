@@ -11,7 +11,7 @@ use crate::pictures::vote_board::Board;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::{ProtocolEvent, VoteCriterion};
-use zebu_core::typed::view::{DisplayState, ServerView};
+use zebu_core::sim::view::{DisplayState, ServerView};
 use zebu_core::wire::notification::Vote;
 
 /// The fields of a vote in the order in which they are compared.

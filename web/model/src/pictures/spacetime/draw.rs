@@ -11,7 +11,7 @@ use crate::texts::next_event::place as place_name;
 use crate::texts::{Key, Texts};
 use std::ops::Range;
 use std::rc::Rc;
-use zebu_core::typed::view::Place;
+use zebu_core::sim::view::Place;
 
 /// The width of the names of the lanes, in sizes of text.
 const NAMES: f64 = 5.8;

@@ -13,10 +13,10 @@ use crate::texts::Texts;
 use std::rc::Rc;
 use zebu_core::collections::{BTreeMap, BTreeSet};
 use zebu_core::id::ServerId;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::{DisplayState, Place, WorldView};
+use zebu_core::stream::message::{MessageKind, Subject};
 use zebu_core::time::Instant;
-use zebu_core::typed::message::{MessageKind, Subject};
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::{DisplayState, Place, WorldView};
 
 /// Size of the texts at the lines.
 pub const TEXT: f64 = 12.0;

@@ -5,8 +5,8 @@ use crate::islands;
 use crate::pictures::Scene;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command, Operation};
-use zebu_core::typed::trace::{SessionChange, TraceEvent};
-use zebu_core::typed::view::ClientView;
+use zebu_core::sim::trace::{SessionChange, TraceEvent};
+use zebu_core::sim::view::ClientView;
 
 /// A client without a connection tries one server after the other. It stays where it was until one accepts it, but
 /// is never drawn on the wrong side of a wall that holds it.

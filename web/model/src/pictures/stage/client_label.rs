@@ -11,9 +11,9 @@ use zebu_core::error::ZkError;
 use zebu_core::id::ServerId;
 use zebu_core::recipe::{Kind, RecipeView, State};
 use zebu_core::sim::command::Command;
-use zebu_core::typed::message::{ClientRequest, ClientResponse, Operation, Transaction};
-use zebu_core::typed::trace::{SessionChange, TraceEvent};
-use zebu_core::typed::view::{ClientView, TranscriptEntry};
+use zebu_core::sim::trace::{SessionChange, TraceEvent};
+use zebu_core::sim::view::{ClientView, TranscriptEntry};
+use zebu_core::stream::message::{ClientRequest, ClientResponse, Operation, Transaction};
 use zebu_core::wire::client::{Request, Response};
 use zebu_live::znodes::is_within;
 

@@ -11,7 +11,7 @@ use crate::pictures::tree::sessions::countdown_of_owner;
 use crate::state::State;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::message::MessageKind;
+use zebu_core::stream::message::MessageKind;
 
 const A: ClientId = ClientId(0);
 const B: ClientId = ClientId(1);

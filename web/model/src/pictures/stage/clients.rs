@@ -12,7 +12,7 @@ use crate::texts::Key;
 use zebu_core::collections::order;
 use zebu_core::recipe::State;
 use zebu_core::sim::command::ClientId;
-use zebu_core::typed::view::{ClientView, Place};
+use zebu_core::sim::view::{ClientView, Place};
 
 /// The radius of a session's ring, in type sizes.
 const RING: f64 = 1.3;

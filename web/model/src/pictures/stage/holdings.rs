@@ -8,9 +8,9 @@ use crate::texts::messages;
 use crate::texts::{Key, paths, protocols};
 use zebu_core::id::Zxid;
 use zebu_core::sim::load::LOAD_ZNODE;
-use zebu_core::typed::message::Transaction;
-use zebu_core::typed::view::protocol::{Fact, Role, Stage};
-use zebu_core::typed::view::{DisplayState, LogCell, Place, ProtocolView, ServerView};
+use zebu_core::sim::view::protocol::{Fact, Role, Stage};
+use zebu_core::sim::view::{DisplayState, LogCell, Place, ProtocolView, ServerView};
+use zebu_core::stream::message::Transaction;
 
 /// The length of a write that every token has room for.
 const SHORT_WRITE: usize = 8;
@@ -108,7 +108,7 @@ impl Canvas<'_> {
         let mut running = self.scene.view.servers.iter().filter(|server| server.state != DisplayState::Down);
         let is_whole =
             |id| self.scene.mirror.is_none_or(|mirror| mirror.server(id).is_some_and(|real| real.has_whole_tree()));
-        running.all(|server| is_whole(server.id) && server.tree.len() < zebu_core::typed::view::data::MAX_LISTED)
+        running.all(|server| is_whole(server.id) && server.tree.len() < zebu_core::sim::view::data::MAX_LISTED)
     }
 
     /// In Paxos and the commit protocols, the story is about how far a server has come.

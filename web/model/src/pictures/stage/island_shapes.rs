@@ -16,9 +16,9 @@ use zebu_core::id::{Epoch, ServerId};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::spec::Protocol;
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::DisplayState;
-use zebu_core::typed::view::protocol::StepKind;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::DisplayState;
+use zebu_core::sim::view::protocol::StepKind;
 
 impl Canvas<'_> {
     pub(super) fn islands(&mut self, islands: &[Island<'_>]) -> Group {

@@ -5,7 +5,7 @@ use crate::geometry::{Area, Point, Taken};
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::ClientId;
-use zebu_core::typed::view::Place;
+use zebu_core::sim::view::Place;
 
 /// The heights of an island's title and of its meter.
 pub(super) const TITLE: f64 = 2.2;

@@ -9,7 +9,7 @@ use crate::pictures::colours::epoch_class;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::fault::UnsteadyLink;
-use zebu_core::typed::view::{DisplayState, Place};
+use zebu_core::sim::view::{DisplayState, Place};
 
 /// Where on a link its mark may stand, the best first.
 const MARK_PLACES: [f64; 7] = [0.5, 0.4, 0.6, 0.3, 0.7, 0.2, 0.8];

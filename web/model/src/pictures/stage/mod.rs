@@ -66,7 +66,7 @@ use zebu_core::id::{ServerId, Zxid};
 use zebu_core::sim::deployment::Deployment;
 use zebu_core::sim::fault::ActiveFaults;
 use zebu_core::sim::load::{Obstacle, SiteClients};
-use zebu_core::typed::view::Place;
+use zebu_core::sim::view::Place;
 
 /// How many events a picture looks back. A long run has millions.
 const LOOK_BACK: usize = 4_000;

@@ -10,8 +10,8 @@ use crate::islands::Island;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::{DisplayState, Place};
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::{DisplayState, Place};
 
 impl Canvas<'_> {
     /// While a message is followed, the headline is about that.

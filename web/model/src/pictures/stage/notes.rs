@@ -14,11 +14,11 @@ use crate::pictures::timer_arc;
 use crate::texts::Key;
 use zebu_core::id::{Epoch, ServerId};
 use zebu_core::protocol_event::{ProtocolEvent, StandDown, SyncKind};
+use zebu_core::sim::trace::{SpaceNotice, TraceEvent};
+use zebu_core::sim::view::protocol::StepKind;
+use zebu_core::sim::view::{DisplayState, ServerView};
 use zebu_core::status::TimerKind;
 use zebu_core::time::Instant;
-use zebu_core::typed::trace::{SpaceNotice, TraceEvent};
-use zebu_core::typed::view::protocol::StepKind;
-use zebu_core::typed::view::{DisplayState, ServerView};
 
 impl Canvas<'_> {
     /// One more line at each server that has something to say, and room for it.

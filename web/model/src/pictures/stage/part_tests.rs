@@ -13,8 +13,8 @@ use crate::texts::Lang;
 use std::rc::Rc;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
-use zebu_core::typed::message::MessageKind;
-use zebu_core::typed::view::Place;
+use zebu_core::sim::view::Place;
+use zebu_core::stream::message::MessageKind;
 
 pub(super) fn with_class(group: &Rc<Group>, class: &str) -> Vec<Rc<Group>> {
     let own = group.has_class(class).then(|| group.clone());

@@ -10,9 +10,9 @@ use crate::texts::{Key, capital};
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::{PhaseName, ProtocolEvent};
 use zebu_core::sim::spec::Protocol;
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::protocol::Stage;
-use zebu_core::typed::view::{DisplayState, ServerView};
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::protocol::Stage;
+use zebu_core::sim::view::{DisplayState, ServerView};
 
 const ZAB: [Key; 4] = [Key::StripElection, Key::StripEpoch, Key::StripSynchronisation, Key::StripBroadcast];
 /// In type sizes: the room around a name, and that of the arrow after it.

@@ -20,9 +20,9 @@ use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::PhaseName;
 use zebu_core::sim::command::Command;
-use zebu_core::typed::message::Operation;
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::{DisplayState, Place, ServerView};
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::{DisplayState, Place, ServerView};
+use zebu_core::stream::message::Operation;
 use zebu_core::wire::notification::Vote;
 
 /// Pixels. The radius of what a finger can hit.

@@ -18,8 +18,8 @@ use zebu_core::id::ServerId;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::rng::Rng;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::DisplayState;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::DisplayState;
 
 /// How often each rule was put to the test.
 type Checked = BTreeMap<&'static str, usize>;

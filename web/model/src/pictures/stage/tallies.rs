@@ -14,10 +14,10 @@ use zebu_core::collections::order;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::Command;
-use zebu_core::typed::message::Transaction;
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::protocol::{Stage, StepKind};
-use zebu_core::typed::view::{ConfigView, DisplayState, MembersView, Place, ServerView, WorldView};
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::protocol::{Stage, StepKind};
+use zebu_core::sim::view::{ConfigView, DisplayState, MembersView, Place, ServerView, WorldView};
+use zebu_core::stream::message::Transaction;
 use zebu_core::wire::notification::Vote;
 
 pub(super) struct Tally {

@@ -4,7 +4,7 @@ use crate::drawing::check::{faults, words};
 use crate::state::State;
 use crate::texts::Lang;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::view::WorldView;
+use zebu_core::sim::view::WorldView;
 
 /// The stage of a hand-made view.
 pub(crate) fn stage_of(view: &WorldView) -> Stage {

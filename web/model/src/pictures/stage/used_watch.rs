@@ -4,8 +4,8 @@ use super::LOOK_BACK;
 use crate::history::outcomes::{OutcomeKind, Write};
 use crate::pictures::Scene;
 use crate::texts::{Key, messages};
-use zebu_core::typed::message::Transaction;
-use zebu_core::typed::view::{ClientView, TranscriptEntry};
+use zebu_core::sim::view::{ClientView, TranscriptEntry};
+use zebu_core::stream::message::Transaction;
 use zebu_core::wire::client::{EventKind, WatchType, WatcherEvent};
 
 /// Two lines, and the style class of the second.

@@ -5,8 +5,8 @@ use super::server::Line;
 use crate::drawing::text;
 use crate::live::{knowledge, wording as live};
 use crate::texts::Key;
+use zebu_core::sim::view::{DisplayState, ServerView};
 use zebu_core::stream::Presence;
-use zebu_core::typed::view::{DisplayState, ServerView};
 
 /// What is known of it.
 pub(super) struct Outside {

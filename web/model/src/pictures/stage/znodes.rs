@@ -12,8 +12,8 @@ use crate::pictures::tree::names;
 use crate::pictures::tree::part::{Drawn, Part};
 use crate::texts::Key;
 use zebu_core::id::{ServerId, Zxid};
+use zebu_core::sim::view::{DisplayState, ServerView, ZnodeView};
 use zebu_core::tree::path;
-use zebu_core::typed::view::{DisplayState, ServerView, ZnodeView};
 
 impl<'a> Canvas<'a> {
     pub(super) fn znodes(&mut self, mut area: Area) -> Group {

@@ -8,8 +8,8 @@ use crate::history::playback::outcome_captions::side_name;
 use crate::pictures::stage::traffic::requested;
 use crate::texts::{Key, Texts, messages};
 use zebu_core::sim::command::ClientId;
-use zebu_core::typed::message::{ClientRequest, Transaction};
-use zebu_core::typed::view::Place;
+use zebu_core::sim::view::Place;
+use zebu_core::stream::message::{ClientRequest, Transaction};
 
 /// In multiples of the type size.
 const MAX_WRITE_WIDTH: f64 = 6.0;

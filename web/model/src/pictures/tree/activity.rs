@@ -11,9 +11,9 @@ use zebu_core::id::Zxid;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::recipe::{Kind, RecipeView, State};
 use zebu_core::sim::command::ClientId;
-use zebu_core::typed::message::{ClientRequest, ClientResponse, Operation, Subject, path_of};
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::{ClientView, Place, TranscriptEntry};
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::{ClientView, Place, TranscriptEntry};
+use zebu_core::stream::message::{ClientRequest, ClientResponse, Operation, Subject, path_of};
 use zebu_core::wire::client as wire;
 use zebu_core::wire::client::{EventKind, WatchType};
 

@@ -4,9 +4,9 @@ use super::activity::{self, Activity, Request};
 use super::{Facts, Line, names, recipes, sessions};
 use crate::texts::{Key, Texts, responses};
 use zebu_core::error::ZkError;
-use zebu_core::typed::message::{ClientResponse, Operation};
-use zebu_core::typed::trace::{SessionChange, TraceEvent};
-use zebu_core::typed::view::ClientView;
+use zebu_core::sim::trace::{SessionChange, TraceEvent};
+use zebu_core::sim::view::ClientView;
+use zebu_core::stream::message::{ClientResponse, Operation};
 
 /// The lines beside a client, the most important first.
 pub(super) fn lines(facts: &Facts<'_>, activity: &Activity<'_>) -> Vec<Line> {

@@ -9,7 +9,7 @@ use crate::texts::Key;
 use zebu_core::collections::{BTreeMap, order};
 use zebu_core::recipe::{Kind, State};
 use zebu_core::sim::command::ClientId;
-use zebu_core::typed::view::ClientView;
+use zebu_core::sim::view::ClientView;
 
 /// In type sizes: the room of a disc, where its caption begins, the narrowest column, and the room between two cells.
 const DISC: f64 = 2.6;

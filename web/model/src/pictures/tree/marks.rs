@@ -7,8 +7,8 @@ use std::cmp::Reverse;
 use zebu_core::collections::order;
 use zebu_core::recipe::{Kind, State};
 use zebu_core::sim::command::ClientId;
+use zebu_core::sim::view::ClientView;
 use zebu_core::tree::NodeKind;
-use zebu_core::typed::view::ClientView;
 use zebu_core::wire::client::{EventKind, WatchType};
 
 #[derive(Clone, Copy, Debug, PartialEq)]

@@ -37,7 +37,7 @@ use panel::{Fit, Panel};
 use replicas::Replica;
 use zebu_core::collections::order;
 use zebu_core::id::ServerId;
-use zebu_core::typed::view::ServerView;
+use zebu_core::sim::view::ServerView;
 use zebu_live::locks;
 
 /// The height of a line of text, in type sizes.

@@ -8,9 +8,9 @@ use zebu_core::client::command_line;
 use zebu_core::collections::order;
 use zebu_core::id::SessionId;
 use zebu_core::sim::command::ClientId;
+use zebu_core::sim::view::ZnodeView;
+use zebu_core::stream::message::ClientRequest;
 use zebu_core::tree::{Node, Tree, path};
-use zebu_core::typed::message::ClientRequest;
-use zebu_core::typed::view::ZnodeView;
 pub(super) use zebu_live::znodes::{child, is_within as is_in, sequence};
 
 /// The znodes of users.

@@ -12,8 +12,8 @@ use crate::pictures::colours::epoch_class;
 use crate::texts::Key;
 use crate::texts::states::state_key;
 use zebu_core::id::ServerId;
+use zebu_core::sim::view::ServerView;
 use zebu_core::stream::Presence;
-use zebu_core::typed::view::ServerView;
 
 pub(super) struct Overview<'a> {
     pub facts: &'a Facts<'a>,

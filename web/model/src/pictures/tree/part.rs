@@ -11,7 +11,7 @@ use crate::geometry::{Area, Point};
 use crate::pictures::Scene;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::{ServerId, Zxid};
-use zebu_core::typed::trace::TraceEvent;
+use zebu_core::sim::trace::TraceEvent;
 
 /// The height of a row with the room around it, in type sizes.
 pub(in crate::pictures) const ROW: f64 = HEIGHT + 0.3;

@@ -6,8 +6,8 @@ use crate::pictures::Scene;
 use crate::texts::Key;
 use zebu_core::recipe::{Kind, RecipeView, State};
 use zebu_core::sim::command::ClientId;
+use zebu_core::sim::view::ClientView;
 use zebu_core::tree::{NodeKind, Tree};
-use zebu_core::typed::view::ClientView;
 
 /// The client that owns an ephemeral znode.
 pub(super) fn owner(scene: &Scene<'_>, tree: &Tree, path: &str) -> Option<ClientId> {

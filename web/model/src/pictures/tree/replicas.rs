@@ -7,8 +7,8 @@ use crate::pictures::Scene;
 use crate::texts::Key;
 use std::cmp::Ordering;
 use zebu_core::id::ServerId;
+use zebu_core::sim::view::{ServerView, ZnodeView};
 use zebu_core::tree::Tree;
-use zebu_core::typed::view::{ServerView, ZnodeView};
 
 /// The tree of a running server.
 #[derive(Clone, Copy)]

@@ -8,9 +8,9 @@ use crate::pictures::Scene;
 use std::cmp::Reverse;
 use zebu_core::collections::{BTreeSet, order};
 use zebu_core::protocol_event::ProtocolEvent;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::stream::message::Operation;
 use zebu_core::tree::{Tree, path};
-use zebu_core::typed::message::Operation;
-use zebu_core::typed::trace::TraceEvent;
 use zebu_core::wire::client::EventKind;
 
 /// The most znodes that are chosen for one reason, without zoom.

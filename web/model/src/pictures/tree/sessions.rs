@@ -6,8 +6,8 @@ use crate::pictures::Scene;
 use crate::texts::Key;
 use zebu_core::id::SessionId;
 use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::typed::trace::{SessionChange, TraceEvent};
-use zebu_core::typed::view::ClientView;
+use zebu_core::sim::trace::{SessionChange, TraceEvent};
+use zebu_core::sim::view::ClientView;
 
 /// Heartbeats that reach the leader keep more than this share of a session's timeout.
 const RENEWED: f64 = 1.0 / 3.0;

@@ -11,8 +11,8 @@ use crate::texts::Lang;
 use std::time::Duration;
 use zebu_core::compare::AnyWorld;
 use zebu_core::sim::command::{ClientId, Command};
+use zebu_core::sim::view::WorldView;
 use zebu_core::sim::{World, WorldSpec};
-use zebu_core::typed::view::WorldView;
 
 fn after(lesson: &str, passages: usize) -> State {
     let mut state = State::at_start_of(lesson, Lang::En);

@@ -10,9 +10,9 @@ use zebu_core::client::access;
 use zebu_core::id::Zxid;
 use zebu_core::protocol_event::ProtocolEvent;
 use zebu_core::sim::command::ClientId;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::ZnodeView;
 use zebu_core::tree::{Node, NodeKind, Tree};
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::ZnodeView;
 use zebu_core::wire::client::Request;
 
 /// The characters of a value that a view of the world has, so that old and new values can be compared.

@@ -7,7 +7,7 @@ use zebu_core::id::ServerId;
 use zebu_core::sim::CommandError;
 use zebu_core::sim::command::{ClientId, Command};
 use zebu_core::sim::timed_fault::{FaultChange, FaultSpec};
-use zebu_core::typed::trace::TraceRecord;
+use zebu_core::sim::trace::TraceRecord;
 
 impl State {
     /// Returns whether the simulation has accepted it.

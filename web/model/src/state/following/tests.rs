@@ -13,7 +13,7 @@ use crate::texts::Lang;
 use zebu_core::collections::BTreeSet;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::view::DisplayState;
+use zebu_core::sim::view::DisplayState;
 
 /// Width, height and smallest type: a laptop, a small projector, a handout and a phone.
 pub(super) const SCREENS: [(f64, f64, f64); 4] =

@@ -7,7 +7,7 @@ use crate::state::mode::Mode;
 use crate::state::playback::Playback;
 use crate::texts::Texts;
 use zebu_core::id::ServerId;
-use zebu_core::typed::view::Place;
+use zebu_core::sim::view::Place;
 
 /// The lesson and the user's choices, as far as they decide what is followed.
 #[derive(Clone, Copy)]

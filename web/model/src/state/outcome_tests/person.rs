@@ -6,7 +6,7 @@ use zebu_core::collections::BTreeMap;
 use zebu_core::id::ServerId;
 use zebu_core::rng::Rng;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::view::{DisplayState, ServerView, WorldView};
+use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
 
 const CLIENTS: u64 = 4;
 

@@ -8,8 +8,8 @@ use zebu_core::config::MemberKind;
 use zebu_core::id::{Epoch, ServerId, SessionId, Zxid};
 use zebu_core::protocol_event::PhaseName;
 use zebu_core::sim::command::ClientId;
+use zebu_core::sim::view::{ClientView, DisplayState, LogCell, ServerView, TranscriptEntry, WorldView};
 use zebu_core::time::Instant;
-use zebu_core::typed::view::{ClientView, DisplayState, LogCell, ServerView, TranscriptEntry, WorldView};
 use zebu_core::wire::client::{EventKind, WatcherEvent};
 
 /// As much of an outcome as views show.

@@ -14,7 +14,7 @@ use zebu_core::id::ServerId;
 use zebu_core::rng::Rng;
 use zebu_core::scenario::RunAction;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::message::Transaction;
+use zebu_core::stream::message::Transaction;
 
 /// A request: its client, and its last word. That is its value, or the path that it reads.
 type Name = (ClientId, String);

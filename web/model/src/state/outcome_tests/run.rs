@@ -11,8 +11,8 @@ use std::time::Duration;
 use zebu_core::scenario::Setup;
 use zebu_core::sim::WorldSpec;
 use zebu_core::sim::command::Command;
-use zebu_core::typed::trace::{TraceEvent, TraceRecord};
-use zebu_core::typed::view::{TransactionCache, WorldView};
+use zebu_core::sim::trace::{TraceEvent, TraceRecord};
+use zebu_core::sim::view::{TransactionCache, WorldView};
 
 const ACTIONS: usize = 30;
 

@@ -3,8 +3,8 @@
 use super::reading::has;
 use super::run::Run;
 use crate::history::outcomes::{Outcome, OutcomeKind, Write};
-use zebu_core::typed::message::{ClientRequest, Transaction};
-use zebu_core::typed::view::{ServerView, TranscriptEntry};
+use zebu_core::sim::view::{ServerView, TranscriptEntry};
+use zebu_core::stream::message::{ClientRequest, Transaction};
 
 /// The untrue outcomes of a run that has come to rest, and the writes that it has left without an end.
 pub(super) fn faults(run: &Run) -> Vec<String> {

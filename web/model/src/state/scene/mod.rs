@@ -16,7 +16,7 @@ use crate::state::lesson::OpenLesson;
 use crate::state::playback::Playback;
 use std::rc::Rc;
 use zebu_core::scenario::Run;
-use zebu_core::typed::view::WorldView;
+use zebu_core::sim::view::WorldView;
 
 /// Microseconds for which the mark of an event stays in a run that goes on in real time, where nobody has to act.
 const RECENT: u64 = 3_000_000;

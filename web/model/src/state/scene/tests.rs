@@ -9,8 +9,8 @@ use crate::state::State;
 use crate::texts::{Lang, Texts};
 use zebu_core::id::{Epoch, ServerId, Zxid};
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::trace::TraceEvent;
-use zebu_core::typed::view::DisplayState;
+use zebu_core::sim::trace::TraceEvent;
+use zebu_core::sim::view::DisplayState;
 use zebu_scenario_file::saved_run::SavedRun;
 
 const LOGS: &str = r#"{"view": "logs", "highlight": ["3", "A", "/x", "1:4"]}"#;

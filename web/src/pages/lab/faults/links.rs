@@ -6,7 +6,7 @@ use crate::widgets::forms::{keep, on_submit};
 use yew::prelude::*;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
-use zebu_core::typed::view::LinkView;
+use zebu_core::sim::view::LinkView;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::forms::groups;
 use zebu_lab_model::texts::{Key, Texts};

@@ -14,7 +14,7 @@ use yew::prelude::*;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
 use zebu_core::sim::fault::{ActiveFaults, Fault, MessageAct, MessageRule, TimerAct};
-use zebu_core::typed::view::{Flight, Place};
+use zebu_core::sim::view::{Flight, Place};
 use zebu_lab_model::action::{Action, Target};
 use zebu_lab_model::forms::setup::seed_of;
 use zebu_lab_model::texts::{Key, Texts, faults};

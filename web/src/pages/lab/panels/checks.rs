@@ -4,7 +4,7 @@ use crate::widgets::Button;
 use crate::widgets::context::use_lab;
 use yew::prelude::*;
 use zebu_core::sim::check::Rule;
-use zebu_core::typed::view::CheckView;
+use zebu_core::sim::view::CheckView;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::texts::Key;
 use zebu_lab_model::texts::invariants;

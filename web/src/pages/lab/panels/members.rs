@@ -9,7 +9,7 @@ use yew::prelude::*;
 use zebu_core::config::MemberKind;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::Command;
-use zebu_core::typed::view::MembersView;
+use zebu_core::sim::view::MembersView;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::forms::members::{change, config, kind};
 use zebu_lab_model::texts::Key;

@@ -6,7 +6,7 @@ use crate::widgets::{Button, icons};
 use yew::prelude::*;
 use zebu_core::recipe::{Kind, State};
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::view::ClientView;
+use zebu_core::sim::view::ClientView;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::forms::recipes::{example, order};
 use zebu_lab_model::texts::{Key, Texts, recipes};

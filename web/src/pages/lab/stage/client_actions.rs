@@ -4,7 +4,7 @@ use crate::widgets::context::Lab;
 use yew::prelude::*;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command};
-use zebu_core::typed::view::{ClientView, WorldView};
+use zebu_core::sim::view::{ClientView, WorldView};
 use zebu_lab_model::action::Action;
 use zebu_lab_model::forms::client_menu::{self, LockOffer};
 use zebu_lab_model::texts::Key;

@@ -13,7 +13,7 @@ use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command, DiskDamage};
 use zebu_core::sim::deployment::Location;
 use zebu_core::sim::fault::ActiveFaults;
-use zebu_core::typed::view::{ClientView, DisplayState, Flight, Place, ServerView, WorldView};
+use zebu_core::sim::view::{ClientView, DisplayState, Flight, Place, ServerView, WorldView};
 use zebu_lab_model::action::{Action, Panel, Target, TreeAction};
 use zebu_lab_model::geometry::Point;
 use zebu_lab_model::pictures::stage::gestures::moves::{self, MovableClient, Offer};

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use yew::prelude::*;
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::ClientId;
-use zebu_core::typed::view::WorldView;
+use zebu_core::sim::view::WorldView;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::forms::client_menu::{usual_path, watch};
 use zebu_lab_model::forms::request::{is_running, next_value, read, write};

@@ -10,7 +10,7 @@ use crate::sim::process::PendingRead;
 use crate::sim::process::client_lag::Stall;
 use crate::sim::queue::Due;
 use crate::sim::servers::ServerDriver;
-use crate::sim::typed::trace::TraceEvent;
+use crate::sim::trace::TraceEvent;
 use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::vec::Vec;

@@ -5,7 +5,7 @@
 
 use crate::sim::World;
 use crate::sim::process::space::Sizes;
-use crate::sim::typed::trace::{SpaceNotice, TraceEvent};
+use crate::sim::trace::{SpaceNotice, TraceEvent};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;

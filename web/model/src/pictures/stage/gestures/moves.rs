@@ -6,7 +6,7 @@ use crate::pictures::stage::home;
 use crate::texts::{Key, Texts};
 use zebu_core::id::ServerId;
 use zebu_core::sim::command::{ClientId, Command, Operation};
-use zebu_core::typed::view::{DisplayState, WorldView};
+use zebu_core::sim::view::{DisplayState, WorldView};
 
 /// A client that can be moved to another server.
 #[derive(Clone, Copy, Debug, PartialEq)]

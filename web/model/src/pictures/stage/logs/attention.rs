@@ -8,7 +8,7 @@ use crate::history::waves::WaveKind;
 use crate::islands::Island;
 use crate::pictures::stage::Canvas;
 use zebu_core::id::{ServerId, Zxid};
-use zebu_core::typed::view::Flight;
+use zebu_core::sim::view::Flight;
 
 #[derive(Clone, Copy)]
 pub(super) enum Attention {

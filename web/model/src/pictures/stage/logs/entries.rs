@@ -17,7 +17,7 @@ use crate::texts::Key;
 use std::rc::Rc;
 use zebu_core::collections::BTreeMap;
 use zebu_core::id::{ServerId, Zxid};
-use zebu_core::typed::view::{DisplayState, ServerView};
+use zebu_core::sim::view::{DisplayState, ServerView};
 
 /// How far an entry that is cut falls, in type sizes.
 const FALL: f64 = 5.0;

@@ -7,9 +7,9 @@ use crate::pictures::log_entries::{self, find};
 use crate::pictures::stage::Canvas;
 use zebu_core::id::{ServerId, Zxid};
 use zebu_core::protocol_event::ProtocolEvent;
-use zebu_core::typed::message::Transaction;
-use zebu_core::typed::step::StepValue;
-use zebu_core::typed::view::{LogCell, ServerView};
+use zebu_core::sim::trace::step::StepValue;
+use zebu_core::sim::view::{LogCell, ServerView};
+use zebu_core::stream::message::Transaction;
 
 /// A picture looks no further back, so that a long run draws as fast as a short one.
 const MAX_OUTCOMES: usize = 500;

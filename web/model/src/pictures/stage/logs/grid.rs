@@ -7,8 +7,8 @@ use crate::pictures::diagrams::roster;
 use crate::pictures::log_entries::{self, MAX_SHOWN, find, is_raft, is_zab, servers_now_and_before};
 use zebu_core::collections::BTreeSet;
 use zebu_core::id::{ServerId, Zxid};
-use zebu_core::typed::message::Transaction;
-use zebu_core::typed::view::{LogCell, ServerView};
+use zebu_core::sim::view::{LogCell, ServerView};
+use zebu_core::stream::message::Transaction;
 
 /// The most columns for entries that Raft has removed.
 const MAX_REMOVED: usize = 3;

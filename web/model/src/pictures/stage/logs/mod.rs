@@ -29,7 +29,7 @@ use crate::texts::Key;
 use grid::Status;
 use table::{Scale, Table};
 use zebu_core::id::Zxid;
-use zebu_core::typed::view::{DisplayState, ServerView};
+use zebu_core::sim::view::{DisplayState, ServerView};
 
 impl<'a> Canvas<'a> {
     /// The logs as a part of the stage.

@@ -18,9 +18,9 @@ use crate::pictures::stage::server::vote_of;
 use crate::texts::Key;
 use zebu_core::id::Zxid;
 use zebu_core::sim::spec::Protocol;
-use zebu_core::typed::message::Transaction;
-use zebu_core::typed::view::protocol::StepKind;
-use zebu_core::typed::view::{DisplayState, Flight, Place, ServerView};
+use zebu_core::sim::view::protocol::StepKind;
+use zebu_core::sim::view::{DisplayState, Flight, Place, ServerView};
+use zebu_core::stream::message::Transaction;
 
 struct Remark {
     class: &'static str,

@@ -7,9 +7,9 @@ use crate::texts::Key;
 use std::ops::RangeInclusive;
 use zebu_core::id::Zxid;
 use zebu_core::protocol_event::{ProtocolEvent, SyncKind};
-use zebu_core::typed::step::StepValue;
-use zebu_core::typed::view::protocol::StepKind;
-use zebu_core::typed::view::{DisplayState, ServerView};
+use zebu_core::sim::trace::step::StepValue;
+use zebu_core::sim::view::protocol::StepKind;
+use zebu_core::sim::view::{DisplayState, ServerView};
 
 /// Entries of a log that belong together, and the words for them.
 pub struct Span {

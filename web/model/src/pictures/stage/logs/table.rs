@@ -10,8 +10,8 @@ use crate::pictures::diagrams::sheet::Sheet;
 use crate::pictures::stage::Canvas;
 use crate::pictures::{Scene, log_entries};
 use zebu_core::id::{ServerId, Zxid};
-use zebu_core::typed::message::Transaction;
-use zebu_core::typed::view::ServerView;
+use zebu_core::sim::view::ServerView;
+use zebu_core::stream::message::Transaction;
 
 /// The room before the first column, for the remarks, and between two entries.
 const OLDER: f64 = 1.4;

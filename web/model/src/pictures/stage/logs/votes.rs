@@ -10,7 +10,7 @@ use crate::pictures::stage::server::vote_of;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::protocol_event::{ProtocolEvent, VoteCriterion};
-use zebu_core::typed::view::ServerView;
+use zebu_core::sim::view::ServerView;
 use zebu_core::wire::notification::Vote;
 
 impl Canvas<'_> {

@@ -18,7 +18,7 @@ use crate::texts::{Key, Texts};
 use sale::Seat;
 use std::rc::Rc;
 use zebu_core::id::ServerId;
-use zebu_core::typed::view::{ClientView, DisplayState, Place, ServerView};
+use zebu_core::sim::view::{ClientView, DisplayState, Place, ServerView};
 
 /// More servers have no room in a row, and get the usual stage.
 const MAX_SERVERS: usize = 3;

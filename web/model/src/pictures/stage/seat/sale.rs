@@ -4,8 +4,8 @@
 use crate::texts::seat::{SEAT, is_about_seat};
 use crate::texts::{Key, Texts};
 use zebu_core::error::ZkError;
-use zebu_core::typed::message::{Message, MessageKind, Operation, Subject};
-use zebu_core::typed::view::{ClientView, DisplayState, Flight, LogCell, ServerView, TranscriptEntry, WorldView};
+use zebu_core::sim::view::{ClientView, DisplayState, Flight, LogCell, ServerView, TranscriptEntry, WorldView};
+use zebu_core::stream::message::{Message, MessageKind, Operation, Subject};
 
 const FREE: &str = "free";
 const TOO_LATE: ZkError = ZkError::BadVersion;

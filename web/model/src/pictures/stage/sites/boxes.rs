@@ -12,7 +12,7 @@ use crate::texts::Key;
 use zebu_core::sim::deployment::{Deployment, Location};
 use zebu_core::sim::load::{Obstacle, SiteClients};
 use zebu_core::sim::timed_fault::FailureSpec;
-use zebu_core::typed::view::DisplayState;
+use zebu_core::sim::view::DisplayState;
 
 /// With more clients in a site, a dot stands for several.
 const MAX_DOTS: u32 = 8;

@@ -7,7 +7,7 @@ use crate::pictures::stage::server::Line;
 use crate::texts::Key;
 use zebu_core::id::ServerId;
 use zebu_core::sim::deployment::DeployedServer;
-use zebu_core::typed::view::{DisplayState, ServerView};
+use zebu_core::sim::view::{DisplayState, ServerView};
 
 impl Canvas<'_> {
     /// Its host, its weight and its state.

@@ -13,7 +13,7 @@ use crate::geometry::{Area, LINE, Point, Taken};
 use crate::pictures::stage::layout::Layout;
 use std::fmt::Write;
 use std::rc::Rc;
-use zebu_core::typed::view::{Flight, Place};
+use zebu_core::sim::view::{Flight, Place};
 
 /// The share of its way after which a message stops on a cut link: just before the cross.
 const CUT: f64 = 0.25;

@@ -5,9 +5,9 @@ use crate::islands::are_linked;
 use crate::pictures::stage::server::vote_of;
 use std::cmp::Reverse;
 use zebu_core::collections::BTreeMap;
+use zebu_core::sim::view::{Flight, Place, ServerView, WorldView};
+use zebu_core::stream::message::{MessageKind, Subject};
 use zebu_core::time::Instant;
-use zebu_core::typed::message::{MessageKind, Subject};
-use zebu_core::typed::view::{Flight, Place, ServerView, WorldView};
 use zebu_core::wire::notification::Vote;
 
 /// A vote, with the arrival and the id of its message. Of equal votes, the first to arrive is greatest.

@@ -6,8 +6,8 @@ use crate::follow::message::Meaning;
 use crate::geometry::{Area, Point};
 use crate::pictures::stage::Canvas;
 use zebu_core::client::command_line;
-use zebu_core::typed::message::{Message, Subject, Transaction};
-use zebu_core::typed::view::Flight;
+use zebu_core::sim::view::Flight;
+use zebu_core::stream::message::{Message, Subject, Transaction};
 use zebu_core::wire::client::Request;
 
 /// In type sizes.

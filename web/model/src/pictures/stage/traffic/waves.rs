@@ -14,9 +14,9 @@ use std::rc::Rc;
 use zebu_core::collections::BTreeSet;
 use zebu_core::collections::order;
 use zebu_core::id::Zxid;
+use zebu_core::sim::view::{Flight, Place};
+use zebu_core::stream::message::{Message, MessageKind, Subject};
 use zebu_core::tree::path;
-use zebu_core::typed::message::{Message, MessageKind, Subject};
-use zebu_core::typed::view::{Flight, Place};
 
 const MAX_TOKENS: usize = 20;
 const MAX_LABELS: usize = 3;

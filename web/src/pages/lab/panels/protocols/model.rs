@@ -2,7 +2,7 @@
 
 use crate::pages::lab::panels::protocols::raft_timeouts::RaftTimeouts;
 use yew::prelude::*;
-use zebu_core::typed::view::{DisplayState, ServerView, WorldView};
+use zebu_core::sim::view::{DisplayState, ServerView, WorldView};
 use zebu_lab_model::texts::{Key, Texts, protocols};
 
 /// Role, stage and what is known, for each server.

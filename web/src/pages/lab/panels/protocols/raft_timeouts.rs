@@ -6,7 +6,7 @@ use crate::widgets::context::{Lab, use_lab};
 use web_sys::HtmlInputElement;
 use yew::prelude::*;
 use zebu_core::sim::spec::{ElectionTimeout, Protocol};
-use zebu_core::typed::view::RaftOptions;
+use zebu_core::sim::view::RaftOptions;
 use zebu_lab_model::action::Action;
 use zebu_lab_model::forms::raft_timeouts::effect;
 use zebu_lab_model::route::{RunAddress, Settings, Source, TIMEOUT};

@@ -1,7 +1,8 @@
 //! The steps that servers make in the compared protocols.
 
 use crate::sim::view::protocol::{RaftStep, StepKind};
-use alloc::string::String;
+use alloc::format;
+use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt;
 use zebu_protocol::id::{Epoch, ServerId, Zxid};
@@ -9,7 +10,6 @@ use zebu_stream::message::Transaction;
 
 /// One step of one server.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ProtocolStep {
     pub kind: StepKind,
     /// In Raft, the step itself. `kind` is then the closest step of the other protocols.
@@ -22,7 +22,6 @@ pub struct ProtocolStep {
 
 /// What a step belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum StepId {
     Nothing,
     /// An epoch, a term or a proposal number.
@@ -104,5 +103,41 @@ impl fmt::Display for StepId {
             StepId::Number(number) => number.fmt(f),
             StepId::Zxid(zxid) => zxid.fmt(f),
         }
+    }
+}
+
+impl fmt::Display for StepValue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            StepValue::Nothing => Ok(()),
+            StepValue::Write(transaction) => f.write_str(&transaction.label()),
+            StepValue::Accepted { number, value } => write!(f, "({number}, {value})"),
+            StepValue::Decision { commits: true } => f.write_str("COMMIT"),
+            StepValue::Decision { commits: false } => f.write_str("ABORT"),
+            StepValue::Abort(AbortReason::VotedNo) => f.write_str("after a NO"),
+            StepValue::Abort(AbortReason::Timeout) => f.write_str("after a timeout"),
+            StepValue::Abort(AbortReason::Restart) => f.write_str("after a restart"),
+            StepValue::Last(zxid) => zxid.fmt(f),
+            StepValue::Removed(entries) => {
+                let labels = entries.iter().map(|(zxid, transaction)| format!("{zxid} {}", transaction.label()));
+                f.write_str(&labels.collect::<Vec<_>>().join(", "))
+            }
+        }
+    }
+}
+
+impl fmt::Display for ProtocolStep {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.raft.map_or(self.kind.text(), RaftStep::text))?;
+        for part in [self.id.to_string(), self.value.to_string()] {
+            if !part.is_empty() {
+                write!(f, " {part}")?;
+            }
+        }
+        if !self.by.is_empty() {
+            let by: Vec<String> = self.by.iter().map(ToString::to_string).collect();
+            write!(f, " ({})", by.join(", "))?;
+        }
+        Ok(())
     }
 }
