@@ -90,7 +90,7 @@ impl App {
 
     /// Moves the messages of the moment that is drawn.
     pub(super) fn move_playhead(&self) {
-        self.playhead.set(Playhead { now: self.state.player().head(), is_reduced: self.reduced.holds() });
+        self.playhead.set(Playhead { now: self.state.player().playhead().micros(), is_reduced: self.reduced.holds() });
     }
 
     /// The popover of a znode of the stage. The enlarged tree brings its own.

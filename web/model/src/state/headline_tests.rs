@@ -131,7 +131,7 @@ impl Screen {
             (state.view().clone(), stage)
         });
 
-        let playhead = Playhead { now: state.player().head(), is_reduced: false };
+        let playhead = Playhead { now: state.player().playhead().micros(), is_reduced: false };
         let mut frame = stage.traffic.over(&stage.drawing.root, playhead);
         if let Some((shown, before)) = &self.shown {
             frame = glide::advance(shown, &frame, 0.1, stage.traffic.haste(*before, playhead));

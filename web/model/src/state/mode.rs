@@ -3,7 +3,7 @@
 use crate::action::View;
 use crate::course::exercise::Exercise;
 use crate::history::driver::Driver;
-use crate::history::playback::headline::Detail;
+use crate::history::playback::headline::HeadlineDetail;
 use crate::lessons::storyboard::Lesson;
 use crate::state::lesson::{Guide, OpenLesson};
 use crate::state::live::Live;
@@ -136,12 +136,12 @@ impl Mode {
     }
 
     /// How much playback tells.
-    pub(super) fn detail(&self) -> Detail {
+    pub(super) fn detail(&self) -> HeadlineDetail {
         match self {
-            Mode::Welcome(_) => Detail::Outcomes,
-            Mode::Lesson(open) if open.place_in_course().is_some() => Detail::Steps,
-            Mode::Live(_) => Detail::Steps,
-            Mode::Lesson(_) | Mode::Free | Mode::WhatIf(_) => Detail::Actions,
+            Mode::Welcome(_) => HeadlineDetail::Outcomes,
+            Mode::Lesson(open) if open.place_in_course().is_some() => HeadlineDetail::Steps,
+            Mode::Live(_) => HeadlineDetail::Steps,
+            Mode::Lesson(_) | Mode::Free | Mode::WhatIf(_) => HeadlineDetail::Actions,
         }
     }
 

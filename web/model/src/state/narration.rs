@@ -5,9 +5,9 @@ use crate::follow::wording::Wording;
 use crate::history::event_index::Entry;
 use crate::history::outcomes::{Outcome, OutcomeKind};
 use crate::history::playback::countdown::Countdown;
-use crate::history::playback::headline::{self, Detail, Told, told_waves};
+use crate::history::playback::headline::{self, HeadlineDetail, HeadlineSubject, told_waves};
 use crate::history::playback::player::plays_in_real_time;
-use crate::history::playback::summary::Summary;
+use crate::history::playback::topic_counts::TopicCounts;
 use crate::history::playback::{outcome_captions, situation_captions};
 use crate::history::situation::{Situation, Standing};
 use crate::history::waves::{FailoverStep, Wave, WaveKind, WriteStep};
@@ -32,7 +32,7 @@ const WEIGHT_AT_HIGH_SPEED: u8 = 4;
 enum Topic<'a> {
     Wave(&'a Wave),
     Situation(Situation),
-    FastForward(Summary),
+    FastForward(TopicCounts),
     Nothing,
 }
 
@@ -118,15 +118,15 @@ impl<'a> Narrator<'a> {
     fn has_new_leader(self, situation: &Situation) -> bool {
         let Standing::Working { voters, .. } = &situation.standing else { return false };
         match self.playback.player.detail() {
-            Detail::Outcomes => voters.len() < self.playback.view.servers.len(),
-            Detail::Steps | Detail::Actions => {
+            HeadlineDetail::Outcomes => voters.len() < self.playback.view.servers.len(),
+            HeadlineDetail::Steps | HeadlineDetail::Actions => {
                 self.recent.iter().any(|outcome| matches!(outcome.kind, OutcomeKind::Elected { .. }))
             }
         }
     }
 
     fn summary(self) -> String {
-        Summary::of(self.recent.iter().map(|outcome| &outcome.kind)).line(self.texts)
+        TopicCounts::of(self.recent.iter().map(|outcome| &outcome.kind)).line(self.texts)
     }
 
     /// The weightiest of the recent outcomes that the situation doesn't show. Those that only make up a lock go
@@ -134,8 +134,8 @@ impl<'a> Narrator<'a> {
     fn reminder(self, has_lock: bool) -> Option<String> {
         let is_routine = |kind: &OutcomeKind| match self.playback.player.detail() {
             // The first screen goes on writing. It only waits for a discarded write to be seen.
-            Detail::Outcomes => !matches!(kind, OutcomeKind::Discarded { .. }),
-            Detail::Steps | Detail::Actions => match kind {
+            HeadlineDetail::Outcomes => !matches!(kind, OutcomeKind::Discarded { .. }),
+            HeadlineDetail::Steps | HeadlineDetail::Actions => match kind {
                 OutcomeKind::Committed { .. } => has_lock || self.playback.own_commands().is_empty(),
                 OutcomeKind::WatchFired { .. } => has_lock,
                 _ => false,
@@ -184,7 +184,7 @@ impl<'a> Narrator<'a> {
     /// Whether playback shows the second line of a wave. A passage has time for it only at its decisive event.
     fn gives_reason(self, wave: &Wave) -> bool {
         let is_free = self.playback.timeline.driver().scenario().is_none();
-        self.playback.player.told() == Told::Explained
+        self.playback.player.subject() == HeadlineSubject::Explained
             || headline::needs_second_line(wave)
             || (is_free && wave.has_turning_point())
     }
@@ -312,8 +312,8 @@ impl<'a> Narrator<'a> {
     fn topic(self) -> Topic<'a> {
         let timeline = &self.playback.timeline;
         let mut waves = told_waves(timeline, self.texts).peekable();
-        let told = self.playback.player.told();
-        if waves.peek().is_none() || (told == Told::Nothing && self.is_playing()) {
+        let told = self.playback.player.subject();
+        if waves.peek().is_none() || (told == HeadlineSubject::Nothing && self.is_playing()) {
             return Topic::Nothing;
         }
 
@@ -323,13 +323,13 @@ impl<'a> Narrator<'a> {
                 Some(situation) => return Topic::Situation(situation),
                 None => waves.find(|wave| wave.weight() >= WEIGHT_AT_HIGH_SPEED),
             },
-            Told::FastForward(summary) => return Topic::FastForward(summary),
-            Told::Situation => match self.situation() {
+            HeadlineSubject::FastForward(summary) => return Topic::FastForward(summary),
+            HeadlineSubject::Situation => match self.situation() {
                 Some(situation) => return Topic::Situation(situation),
                 None => waves.next(),
             },
-            Told::Held(_) => told.wave(timeline, self.texts),
-            Told::Wave | Told::Explained | Told::Nothing => waves.next(),
+            HeadlineSubject::Held(_) => told.wave(timeline, self.texts),
+            HeadlineSubject::Wave | HeadlineSubject::Explained | HeadlineSubject::Nothing => waves.next(),
         };
         wave.map_or(Topic::Nothing, Topic::Wave)
     }
@@ -352,7 +352,7 @@ impl<'a> Narrator<'a> {
 
     /// Whether the run goes on by itself, and not for one press of Step.
     fn is_playing(self) -> bool {
-        self.playback.player.is_playing() && !self.playback.player.is_striding()
+        self.playback.player.is_playing() && !self.playback.player.is_stepping()
     }
 
     fn is_at_high_speed(self) -> bool {

@@ -107,7 +107,8 @@ fn each_step_of_a_write_stops_with_its_messages_in_flight() {
         ] {
             assert_eq!(step(&mut state), headline);
             let flight = state.view().flights.iter().find(|flight| flight.message.kind == kind).unwrap();
-            let share = (state.player().head() - flight.sent.0 as f64) / (flight.due.0 - flight.sent.0) as f64;
+            let share =
+                (state.player().playhead().micros() - flight.sent.0 as f64) / (flight.due.0 - flight.sent.0) as f64;
             assert!((0.3..0.8).contains(&share), "{headline} {share}");
         }
         assert_eq!(steps(&mut state), ["Followers apply /x=27.", "Client A is told that “set /x 27” is done."]);
@@ -155,7 +156,10 @@ fn a_step_moves_for_about_a_second_and_quick_presses_reach_the_same_stop() {
         assert!((0.5..1.5).contains(&seconds), "{seconds}");
     }
     quick.skip_travel();
-    assert_eq!((quick.view().digest(), quick.player().head()), (patient.view().digest(), patient.player().head()));
+    assert_eq!(
+        (quick.view().digest(), quick.player().playhead().micros()),
+        (patient.view().digest(), patient.player().playhead().micros())
+    );
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use crate::action::{Action, Highlight};
 use crate::history::outcomes::OutcomeKind;
-use crate::history::playback::headline::Told;
+use crate::history::playback::headline::HeadlineSubject;
 use crate::history::situation::Standing;
 use crate::islands;
 use crate::state::playback::Playback;
@@ -78,7 +78,7 @@ impl Welcome {
     }
 
     pub(super) fn frame(&mut self, playback: &Playback, seconds: f64) -> WelcomeFrame {
-        if !playback.player.is_playing() || playback.player.is_striding() {
+        if !playback.player.is_playing() || playback.player.is_stepping() {
             return WelcomeFrame::Play { writes: false };
         }
 
@@ -89,7 +89,7 @@ impl Welcome {
 
         let last = playback.timeline.history().outcomes().upto(playback.timeline.moment()).last();
         if last.is_some_and(|outcome| matches!(outcome.kind, OutcomeKind::Discarded { .. }))
-            && playback.player.told() != Told::Situation
+            && playback.player.subject() != HeadlineSubject::Situation
         {
             self.rest = REST_AFTER_DISCARD;
         } else if !is_write_pending(playback) {
@@ -98,7 +98,7 @@ impl Welcome {
 
         // A command would end the headline that is being read, and one in the past would start a branch.
         let player = &playback.player;
-        let is_read = player.told() == Told::Situation || player.countdown_share().is_some();
+        let is_read = player.subject() == HeadlineSubject::Situation || player.countdown_share().is_some();
         let is_at_end = playback.timeline.moment() >= playback.timeline.end();
         WelcomeFrame::Play { writes: self.rest <= 0.0 && is_read && is_at_end && !self.awaits_return(playback) }
     }

@@ -1,6 +1,7 @@
 //! A wait in which nothing can be seen is played as a countdown to what ends it.
 
 use crate::history::outcomes::OutcomeKind;
+use crate::history::playback::sim_time::SimTime;
 use crate::history::waves::{FailoverStep, Wave, WaveKind};
 use crate::texts::{Key, Texts};
 use zebu_core::id::ServerId;
@@ -13,9 +14,8 @@ const STEPS: f64 = 30.0;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Wait {
-    /// Simulated microseconds.
-    pub from: f64,
-    pub until: f64,
+    pub from: SimTime,
+    pub until: SimTime,
     pub awaited: Awaited,
 }
 
@@ -74,14 +74,14 @@ impl Awaited {
 
 impl Wait {
     /// The share that is left at this playhead. `None` before and after it.
-    pub fn share_at(self, head: f64) -> Option<f64> {
-        let share = (self.until - head) / (self.until - self.from);
+    pub fn share_at(self, playhead: SimTime) -> Option<f64> {
+        let share = (self.until - playhead) / (self.until - self.from);
         (share > 0.0 && share < 1.0).then(|| (share * STEPS).ceil() / STEPS)
     }
 
-    pub fn countdown_at(self, head: f64, t: &Texts) -> Option<Countdown> {
-        let share = self.share_at(head)?;
-        let tenths = (share * (self.until - self.from) / 100_000.0).ceil();
+    pub fn countdown_at(self, playhead: SimTime, t: &Texts) -> Option<Countdown> {
+        let share = self.share_at(playhead)?;
+        let tenths = ((self.until - self.from) * share / SimTime::from_millis(100.0)).ceil();
         let time = t.fill(Key::TimeS, &[("n", &format!("{:.1}", tenths / 10.0))]);
 
         let words = match self.awaited {

@@ -3,7 +3,7 @@
 
 use crate::history::outcomes::OutcomeKind;
 use crate::history::playback::outcome_captions::{self, on_side};
-use crate::history::playback::summary::Summary;
+use crate::history::playback::topic_counts::TopicCounts;
 use crate::history::timeline::Timeline;
 use crate::history::waves::{FailoverStep, Repair, Wave, WaveKind, WriteStep};
 use crate::texts::{Caption, Key, Texts, captions, seat};
@@ -17,34 +17,34 @@ const MAX_FURTHER_OUTCOMES: usize = 2;
 
 /// What the headline says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Told {
+pub enum HeadlineSubject {
     /// The current wave.
     Wave,
     /// The current wave, with its reason.
     Explained,
     /// The wave of this moment. Those after it are minor ones.
     Held(u64),
-    FastForward(Summary),
+    FastForward(TopicCounts),
     Situation,
     /// A passage has just begun, and nothing has happened in it.
     Nothing,
 }
 
-impl Told {
+impl HeadlineSubject {
     /// The wave that it is about.
     pub fn wave<'a>(self, timeline: &'a Timeline, texts: &'a Texts) -> Option<&'a Wave> {
         let mut waves = told_waves(timeline, texts);
         match self {
-            Told::Wave | Told::Explained => waves.next(),
-            Told::Held(moment) => waves.find(|wave| wave.moment <= moment),
-            Told::FastForward(_) | Told::Situation | Told::Nothing => None,
+            HeadlineSubject::Wave | HeadlineSubject::Explained => waves.next(),
+            HeadlineSubject::Held(moment) => waves.find(|wave| wave.moment <= moment),
+            HeadlineSubject::FastForward(_) | HeadlineSubject::Situation | HeadlineSubject::Nothing => None,
         }
     }
 }
 
 /// How much playback tells.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Detail {
+pub enum HeadlineDetail {
     /// Each step of a write or an election.
     #[default]
     Steps,
@@ -55,12 +55,12 @@ pub enum Detail {
     Outcomes,
 }
 
-impl Detail {
+impl HeadlineDetail {
     pub(super) fn leaves_out(self, wave: &Wave) -> bool {
         let is_news = wave.kind == WaveKind::Intervention
             || is_violation(wave)
             || wave.outcomes.iter().any(|outcome| !matches!(outcome, OutcomeKind::Committed { .. }));
-        self == Detail::Outcomes && !is_news
+        self == HeadlineDetail::Outcomes && !is_news
     }
 }
 
@@ -107,7 +107,7 @@ pub fn caption(t: &Texts, wave: &Wave, need: usize) -> Caption {
 /// One line for some outcomes of a wave. If they are many, it counts all that the wave has.
 pub fn sentences(t: &Texts, wave: &Wave, outcomes: &[OutcomeKind], need: usize) -> String {
     if outcomes.len() > MAX_FURTHER_OUTCOMES {
-        return Summary::of(&wave.outcomes).line(t);
+        return TopicCounts::of(&wave.outcomes).line(t);
     }
     outcomes.iter().map(|outcome| of_outcome(t, wave, outcome, need).text).collect::<Vec<_>>().join(" ")
 }

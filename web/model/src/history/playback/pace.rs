@@ -1,37 +1,36 @@
-//! The pace of playback: how long texts take to read, and how many seconds lie between two moves.
+//! The pace of playback: how long texts take to read, and how fast simulated time passes.
 
-use crate::history::playback::countdown::Wait;
-use crate::history::playback::headline::Told;
+use crate::history::playback::sim_time::SimTime;
 use crate::world::World;
 use std::time::Duration;
 use zebu_core::scenario::{Run, Text};
 use zebu_core::time::Instant;
 
 /// Seconds that the passages of a lesson share, at normal speed.
-const ALL_PASSAGES: f64 = 100.0;
+const ALL_PASSAGES_SECONDS: f64 = 100.0;
 
 /// Seconds to follow about ten messages one by one.
-const FOLLOWING: f64 = 90.0;
+const FOLLOWING_SECONDS: f64 = 90.0;
 
 /// The limits of one passage's share. Only the caption of its decisive event can make it longer.
-const PASSAGE: (f64, f64) = (9.0, 20.0);
+const PASSAGE_SECONDS: (f64, f64) = (9.0, 20.0);
 
 /// Seconds for a word (200 a minute), for a Chinese character (300 a minute), and to notice a new text.
-const WORD: f64 = 0.3;
-const CHARACTER: f64 = 0.2;
-const GLANCE: f64 = 0.6;
+const WORD_SECONDS: f64 = 0.3;
+const CHARACTER_SECONDS: f64 = 0.2;
+const GLANCE_SECONDS: f64 = 0.6;
 
 /// Seconds of playback time that a message takes from server to server at normal speed.
-const FLIGHT: f64 = 0.95;
+const FLIGHT_SECONDS: f64 = 0.95;
 
 /// The longest wait while messages are in transit (on a slow link).
-const MAX_SECONDS: f64 = 1.6;
+const MAX_BUSY_SECONDS: f64 = 1.6;
 
 /// The longest wait while only heartbeats happen.
-const QUIET: f64 = 0.3;
+const MAX_QUIET_SECONDS: f64 = 0.3;
 
 /// The share of their usual time that heartbeats take.
-const HEARTBEAT: f64 = 0.4;
+const HEARTBEAT_SHARE: f64 = 0.4;
 
 /// After this time without a wave, and that of a session's timeout, nothing is expected any more.
 const PATIENCE: Duration = Duration::from_secs(12);
@@ -44,13 +43,17 @@ pub fn reading<'a>(texts: impl IntoIterator<Item = &'a str>) -> f64 {
         words += text.split(is_chinese).flat_map(str::split_whitespace).count();
         characters += text.matches(is_chinese).count();
     }
-    if words + characters == 0 { 0.0 } else { GLANCE + words as f64 * WORD + characters as f64 * CHARACTER }
+    if words + characters == 0 {
+        0.0
+    } else {
+        GLANCE_SECONDS + words as f64 * WORD_SECONDS + characters as f64 * CHARACTER_SECONDS
+    }
 }
 
-/// Microseconds that a message usually takes.
-pub(super) fn latency(world: &dyn World) -> f64 {
+/// The time that a message usually takes.
+pub(super) fn latency(world: &dyn World) -> SimTime {
     let latency = world.spec().latency;
-    (latency.min_us.saturating_add(latency.max_us) / 2).max(1) as f64
+    SimTime::from_micros((latency.min_us.saturating_add(latency.max_us) / 2).max(1) as f64)
 }
 
 /// How long after a fault its consequences are looked for.
@@ -63,21 +66,21 @@ pub(super) fn last_timed_change(world: &dyn World) -> Option<Instant> {
     world.simulation()?.timed_faults().iter().map(|fault| fault.ends.unwrap_or(fault.begins)).max()
 }
 
-/// Seconds in which so many simulated microseconds pass if nobody has to read.
-pub(super) fn flow(world: &dyn World, micros: f64, is_busy: bool) -> f64 {
-    let seconds = micros / latency(world) * FLIGHT;
-    if is_busy { seconds.min(MAX_SECONDS) } else { (seconds * HEARTBEAT).min(QUIET) }
+/// Seconds in which this much simulated time passes if nobody has to read.
+pub(super) fn usual_seconds(world: &dyn World, length: SimTime, is_busy: bool) -> f64 {
+    let seconds = length / latency(world) * FLIGHT_SECONDS;
+    if is_busy { seconds.min(MAX_BUSY_SECONDS) } else { (seconds * HEARTBEAT_SHARE).min(MAX_QUIET_SECONDS) }
 }
 
 /// About how many seconds a lesson takes for somebody who reads and watches all of it.
 pub fn seconds_of_lesson(scenario: &Run) -> f64 {
     if scenario.steps().iter().any(|step| step.show.as_ref().is_some_and(|show| show.contains("one-message"))) {
-        return reading_of_lesson(scenario) + FOLLOWING;
+        return reading_of_lesson(scenario) + FOLLOWING_SECONDS;
     }
 
     // Many passages need less than their share, most of all those with hardly a message between servers.
     let used = if scenario.setup().spec().servers < 3 { 0.4 } else { 0.75 };
-    reading_of_lesson(scenario) + passages(scenario) * limit(scenario) * used
+    reading_of_lesson(scenario) + passages(scenario) * passage_seconds(scenario) * used
 }
 
 /// Seconds to read everything that a lesson shows between its passages, in the language that takes longer.
@@ -100,60 +103,6 @@ fn passages(scenario: &Run) -> f64 {
 }
 
 /// The most seconds for one passage.
-pub(super) fn limit(scenario: &Run) -> f64 {
-    (ALL_PASSAGES / passages(scenario)).clamp(PASSAGE.0, PASSAGE.1)
-}
-
-/// The way to the next move.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Way {
-    /// Simulated microseconds at the move.
-    pub at: f64,
-    /// Seconds for which the picture stands still first, and those in which it then moves.
-    pub still: f64,
-    pub seconds: f64,
-    /// Whether a message other than a heartbeat is in transit.
-    pub is_busy: bool,
-    pub told: Told,
-    /// The wait that it is a part of.
-    pub wait: Option<Wait>,
-}
-
-impl Way {
-    /// The way from the time `from` to where the world is now, if nobody has to read.
-    pub(super) fn to(world: &dyn World, from: f64, is_busy: bool) -> Way {
-        Way::between(world, from, (world.now().0 as f64).max(from), is_busy)
-    }
-
-    pub(super) fn between(world: &dyn World, from: f64, at: f64, is_busy: bool) -> Way {
-        Way { at, still: 0.0, seconds: flow(world, at - from, is_busy), is_busy, told: Told::Wave, wait: None }
-    }
-}
-
-#[derive(Clone, Debug, PartialEq)]
-pub(super) struct Pace {
-    from: u64,
-    /// The last one leads nowhere: the picture stands still after the last move.
-    ways: Vec<Way>,
-}
-
-impl Pace {
-    pub fn new(from: u64, ways: Vec<Way>) -> Pace {
-        Pace { from, ways }
-    }
-
-    /// The way from the moment after `moment` moves to the next one.
-    pub fn after(&self, moment: u64) -> Option<&Way> {
-        self.ways.get(usize::try_from(moment.checked_sub(self.from)?).ok()?)
-    }
-
-    /// Whether it knows the move after this moment.
-    pub fn goes_on_after(&self, moment: u64) -> bool {
-        self.after(moment + 1).is_some()
-    }
-}
-
-/// How long they take.
-pub(super) fn seconds_of(ways: &[Way]) -> f64 {
-    ways.iter().map(|way| way.still + way.seconds).sum()
+pub(super) fn passage_seconds(scenario: &Run) -> f64 {
+    (ALL_PASSAGES_SECONDS / passages(scenario)).clamp(PASSAGE_SECONDS.0, PASSAGE_SECONDS.1)
 }

@@ -5,11 +5,14 @@
 use crate::history::importance::{Importance, importance};
 use crate::history::load::has_load;
 use crate::history::playback::countdown::{Countdown, Wait};
-use crate::history::playback::headline::{Detail, Told};
-use crate::history::playback::pace::{Pace, Way, flow, latency};
-use crate::history::playback::preview::{Preview, Start};
+use crate::history::playback::headline::{HeadlineDetail, HeadlineSubject};
+use crate::history::playback::pace::latency;
+use crate::history::playback::playhead::{Playhead, RunningTransition};
+use crate::history::playback::preview::{Preview, PreviewStart};
 use crate::history::playback::puzzle;
-use crate::history::playback::stride::Stride;
+use crate::history::playback::schedule::{Schedule, Transition, seconds_of};
+use crate::history::playback::sim_time::SimTime;
+use crate::history::playback::step_plan::StepPlan;
 use crate::history::timeline::{StepResult, Timeline};
 use crate::history::waves::WAVE_LENGTH;
 use crate::texts::Texts;
@@ -18,9 +21,6 @@ use zebu_core::time::Instant;
 /// How many more moves a frame may look at than it may make.
 const LOOK_AHEAD: usize = 8;
 
-/// Playback time in which the playhead catches up after a single step.
-const CATCH_UP: f64 = 0.28;
-
 /// Under load, a run plays in real time, and waits at an event for this share of the usual time.
 const HOLD_UNDER_LOAD: f64 = 0.3;
 
@@ -28,55 +28,58 @@ const HOLD_UNDER_LOAD: f64 = 0.3;
 const MAX_LEAD_FLIGHTS: f64 = 2.0;
 
 /// A frame counts for at most so many seconds.
-const LONGEST_FRAME: f64 = 0.1;
+const MAX_FRAME_SECONDS: f64 = 0.1;
 
 /// The slowest speed, as a power of two.
 pub const SLOWEST: i8 = -6;
 
 pub const FASTEST: i8 = 6;
 
-/// The way of the playhead from one move to the next.
-#[derive(Clone, Copy, Debug)]
-struct Gap {
-    from: f64,
-    to: f64,
-    /// Playback time for which the picture stands still first.
-    still: f64,
-    show: f64,
-    gone: f64,
-    /// The wait that it is a part of.
-    wait: Option<Wait>,
-}
+/// Quiet time is worth telling from this length on.
+const NOTABLE_SKIP: SimTime = SimTime::from_millis(400.0);
 
 /// Play, pause, speed and the position of the playhead.
 pub struct Player {
-    playing: bool,
+    activity: Activity,
     speed: i8,
-    gap: Option<Gap>,
-    /// Simulated microseconds that the stage shows.
-    head: f64,
-    /// After a step: where the playhead started, and the playback time since then.
-    glide: Option<(f64, f64)>,
-    /// Playback time for which the last event stays on the screen.
-    held: f64,
-    /// Simulated microseconds skipped in the current quiet time.
-    skipped: u64,
-    /// The pace of what comes next, and the look ahead that finds it.
-    pace: Option<Pace>,
-    preview: Option<Preview>,
-    detail: Detail,
-    told: Told,
-    /// Playback time since the headline began.
-    shown: f64,
-    /// What is left of a press of Step.
-    stride: Option<Stride>,
-    /// The passage is over: playback time until that is said.
-    ending: Option<f64>,
+    detail: HeadlineDetail,
+    playhead: Playhead,
+    headline: ShownHeadline,
+    look_ahead: LookAhead,
+    /// The seconds for which the last event stays on the screen.
+    hold_seconds: f64,
+    /// How much of the current quiet time has been skipped.
+    skipped: SimTime,
+}
+
+enum Activity {
+    Paused,
+    Playing,
+    /// It plays what is left of a press of Step.
+    Stepping(StepPlan),
+    /// The passage is over, and its last event is still shown.
+    Ending {
+        seconds_left: f64,
+    },
+}
+
+#[derive(Clone, Copy)]
+struct ShownHeadline {
+    subject: HeadlineSubject,
+    /// For how long it has been shown.
+    seconds: f64,
+}
+
+/// What is known about the moves that come next.
+enum LookAhead {
+    NotBegun,
+    Running(Box<Preview>),
+    Done(Schedule),
 }
 
 /// What a frame brought.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Frame {
+pub struct PlayedFrame {
     pub moves: usize,
     /// A passage or a press of Step is over, and playback has paused.
     pub has_paused: bool,
@@ -90,25 +93,19 @@ impl Player {
     /// A player at the beginning of a run.
     pub fn new(playing: bool) -> Player {
         Player {
-            playing,
+            activity: if playing { Activity::Playing } else { Activity::Paused },
             speed: 0,
-            gap: None,
-            head: 0.0,
-            glide: None,
-            held: 0.0,
-            skipped: 0,
-            pace: None,
-            preview: None,
-            detail: Detail::default(),
-            told: Told::Wave,
-            shown: 0.0,
-            stride: None,
-            ending: None,
+            detail: HeadlineDetail::default(),
+            playhead: Playhead::default(),
+            headline: ShownHeadline { subject: HeadlineSubject::Wave, seconds: 0.0 },
+            look_ahead: LookAhead::NotBegun,
+            hold_seconds: 0.0,
+            skipped: SimTime::ZERO,
         }
     }
 
     pub fn is_playing(&self) -> bool {
-        self.playing
+        !matches!(self.activity, Activity::Paused)
     }
 
     /// Speed as a power of two.
@@ -123,210 +120,208 @@ impl Player {
 
     /// Simulated microseconds skipped in this quiet time, if that is worth telling.
     pub fn skipped(&self) -> Option<u64> {
-        (self.playing && self.skipped > 400_000).then_some(self.skipped)
+        (self.is_playing() && self.skipped > NOTABLE_SKIP).then_some(self.skipped.micros() as u64)
     }
 
     pub fn set_playing(&mut self, playing: bool) {
-        self.end_stride();
-        self.playing = playing;
-        self.skipped = 0;
-        self.ending = None;
+        self.end_step();
+        self.activity = if playing { Activity::Playing } else { Activity::Paused };
+        self.skipped = SimTime::ZERO;
     }
 
     /// Whether all of a passage has happened, and its last event is still shown.
     pub fn is_ending(&self) -> bool {
-        self.ending.is_some()
+        matches!(self.activity, Activity::Ending { .. })
     }
 
     /// What the headline says.
-    pub fn told(&self) -> Told {
-        self.told
+    pub fn subject(&self) -> HeadlineSubject {
+        self.headline.subject
     }
 
-    pub fn detail(&self) -> Detail {
+    pub fn detail(&self) -> HeadlineDetail {
         self.detail
     }
 
-    pub fn set_detail(&mut self, detail: Detail) {
+    pub fn set_detail(&mut self, detail: HeadlineDetail) {
         self.detail = detail;
     }
 
     /// The wait that is being played.
     pub fn countdown(&self, texts: &Texts) -> Option<Countdown> {
-        self.wait()?.countdown_at(self.head, texts)
+        self.wait()?.countdown_at(self.playhead.time, texts)
     }
 
     /// The share of the current countdown that is left.
     pub fn countdown_share(&self) -> Option<f64> {
-        self.wait()?.share_at(self.head)
+        self.wait()?.share_at(self.playhead.time)
     }
 
     fn wait(&self) -> Option<Wait> {
-        if self.playing { self.gap?.wait } else { None }
+        if self.is_playing() { self.playhead.wait() } else { None }
     }
 
     pub fn set_speed(&mut self, speed: i8) {
         self.speed = speed.clamp(SLOWEST, FASTEST);
     }
 
-    /// The simulated instant to draw, in microseconds.
-    pub fn head(&self) -> f64 {
-        match self.glide {
-            Some((from, gone)) => {
-                let share = (gone / CATCH_UP).clamp(0.0, 1.0);
-                from + (self.head - from) * (1.0 - (1.0 - share) * (1.0 - share))
-            }
-            None => self.head,
-        }
+    /// The simulated moment to draw.
+    pub fn playhead(&self) -> SimTime {
+        self.playhead.drawn()
     }
 
     /// To be called after a jump in time: nothing glides or waits.
     pub fn jumped(&mut self, timeline: &Timeline) {
-        self.gap = None;
-        self.glide = None;
-        self.held = 0.0;
-        self.skipped = 0;
-        self.head = micros(timeline.world().now());
-        self.told = self.told_at(timeline);
+        self.playhead = Playhead::at(timeline.world().now().into());
+        self.hold_seconds = 0.0;
+        self.skipped = SimTime::ZERO;
+        self.headline.subject = self.subject_at(timeline);
         self.plan_again(timeline);
     }
 
     /// To be called after a command: messages may be due at another time now.
-    pub fn disturbed(&mut self, timeline: &Timeline, held: f64) {
-        self.held = held;
-        self.ending = None;
+    pub fn disturbed(&mut self, timeline: &Timeline, hold_seconds: f64) {
+        self.hold_seconds = hold_seconds;
+        if self.is_ending() {
+            self.activity = Activity::Playing;
+        }
 
         // A command takes effect at the time of the last move. Suppose that the playhead has gone far into the quiet time
         // after that move. Then the command's messages would arrive before they could be seen.
-        let now = micros(timeline.world().now());
-        if self.head - now > MAX_LEAD_FLIGHTS * latency(timeline.world()) {
-            self.head = now;
+        let now = SimTime::from(timeline.world().now());
+        if self.playhead.time - now > latency(timeline.world()) * MAX_LEAD_FLIGHTS {
+            self.playhead.time = now;
         }
 
         // A command can take effect later, such as a request that waits for a connection. Then the headline goes on.
-        let shown = self.shown;
+        let shown = self.headline.seconds;
         self.plan_again(timeline);
         if has_new_wave(timeline) {
-            self.told = self.told_at(timeline);
+            self.headline.subject = self.subject_at(timeline);
         } else {
-            self.shown = shown;
+            self.headline.seconds = shown;
         }
     }
 
     /// What the headline says of a moment that was not reached by playing.
-    fn told_at(&self, timeline: &Timeline) -> Told {
-        let Some(wave) = timeline.history().waves().upto(timeline.moment()).last() else { return Told::Wave };
+    fn subject_at(&self, timeline: &Timeline) -> HeadlineSubject {
+        let Some(wave) = timeline.history().waves().upto(timeline.moment()).last() else {
+            return HeadlineSubject::Wave;
+        };
         let is_over = timeline.world().now().since(wave.at) >= WAVE_LENGTH;
         // A lesson has its own words for where it has got to, and a puzzle goes from event to event.
         let is_scripted = has_steps(timeline) || timeline.driver().referee().is_some();
-        if self.detail.leaves_out(wave) || (is_over && !is_scripted) { Told::Situation } else { Told::Wave }
+        if self.detail.leaves_out(wave) || (is_over && !is_scripted) {
+            HeadlineSubject::Situation
+        } else {
+            HeadlineSubject::Wave
+        }
     }
 
     /// Lets the headline state the situation, because nothing more is coming.
     pub fn rest(&mut self) {
-        self.told = Told::Situation;
+        self.headline.subject = HeadlineSubject::Situation;
     }
 
-    /// Forgets the pace. The new one begins with time to read the headline.
+    /// Forgets the schedule. The new one begins with time to read the headline.
     pub fn plan_again(&mut self, timeline: &Timeline) {
-        self.end_stride();
-        self.gap = None;
-        self.pace = None;
-        self.preview = None;
-        self.shown = 0.0;
+        self.end_step();
+        self.playhead.running = None;
+        self.look_ahead = LookAhead::NotBegun;
+        self.headline.seconds = 0.0;
 
         let moment = timeline.moment();
         let follows_command = timeline.commands().last().is_some_and(|(at, _)| *at == moment);
         let is_old = timeline.driver().begins_passage() && timeline.world().now() > Instant(0) && !follows_command;
-        self.told = match self.told {
-            _ if is_old => Told::Nothing,
-            Told::Held(_) | Told::Situation => self.told,
-            Told::Wave | Told::Explained | Told::FastForward(_) | Told::Nothing => Told::Wave,
+        self.headline.subject = match self.headline.subject {
+            _ if is_old => HeadlineSubject::Nothing,
+            HeadlineSubject::Held(_) | HeadlineSubject::Situation => self.headline.subject,
+            HeadlineSubject::Wave
+            | HeadlineSubject::Explained
+            | HeadlineSubject::FastForward(_)
+            | HeadlineSubject::Nothing => HeadlineSubject::Wave,
         };
     }
 
     pub fn step(&mut self, timeline: &mut Timeline) -> Option<StepResult> {
-        let from = self.head();
+        let from = self.playhead();
         let happened = timeline.step()?;
         self.jumped(timeline);
-        self.glide = Some((from, 0.0));
+        self.playhead.glide_from(from);
         Some(happened)
     }
 
-    /// Plays a stride, and pauses at its end.
-    pub fn begin_stride(&mut self, stride: Stride) {
+    /// Plays a press of Step, and pauses at its end.
+    pub fn begin_step(&mut self, plan: StepPlan) {
         self.set_playing(true);
-        self.gap = None;
-        self.told = if stride.is_last { Told::Situation } else { Told::Wave };
-        self.stride = Some(stride);
+        self.playhead.running = None;
+        self.headline.subject = if plan.is_last { HeadlineSubject::Situation } else { HeadlineSubject::Wave };
+        self.activity = Activity::Stepping(plan);
     }
 
-    pub fn is_striding(&self) -> bool {
-        self.stride.is_some()
+    pub fn is_stepping(&self) -> bool {
+        matches!(self.activity, Activity::Stepping(_))
     }
 
-    /// Goes to the end of the stride at once.
-    pub fn complete_stride(&mut self, timeline: &mut Timeline) {
-        self.play_stride(timeline, f64::INFINITY, usize::MAX);
+    /// Goes to the end of the press at once.
+    pub fn complete_step(&mut self, timeline: &mut Timeline) {
+        self.play_step(timeline, f64::INFINITY, usize::MAX);
     }
 
-    fn end_stride(&mut self) {
-        if self.stride.take().is_some() {
-            self.playing = false;
-            self.gap = None;
+    fn end_step(&mut self) {
+        if self.is_stepping() {
+            self.activity = Activity::Paused;
+            self.playhead.running = None;
         }
     }
 
-    /// Advances playback by `dt` seconds. Makes at most `limit` moves, so that the page stays responsive at any speed.
+    /// Advances playback by one frame. Makes at most `limit` moves, so that the page stays responsive at any speed.
     /// `texts` are those in which the headlines are read.
-    pub fn frame(&mut self, timeline: &mut Timeline, texts: &Texts, dt: f64, limit: usize) -> Frame {
-        if let Some((_, gone)) = &mut self.glide {
-            *gone += dt;
-            if *gone >= CATCH_UP {
-                self.glide = None;
-            }
-        }
-        if !self.playing {
+    pub fn frame(&mut self, timeline: &mut Timeline, texts: &Texts, frame_seconds: f64, limit: usize) -> PlayedFrame {
+        self.playhead.advance_glide(frame_seconds);
+        if !self.is_playing() {
             // While somebody reads, there is time to look at the next passage.
             if timeline.driver().begins_passage() {
                 self.knows_pace(timeline, texts, limit);
             }
-            return Frame::default();
+            return PlayedFrame::default();
         }
 
-        let seconds = dt.min(LONGEST_FRAME) * 2f64.powi(i32::from(self.speed));
-        if self.is_striding() {
-            return self.play_stride(timeline, seconds, limit.saturating_mul(LOOK_AHEAD));
-        }
-        match self.ending {
-            Some(left) => Frame { has_paused: self.pause_in(left - seconds), ..Frame::default() },
-            None => {
-                let before = (self.told, self.countdown_share());
+        let seconds = frame_seconds.min(MAX_FRAME_SECONDS) * 2f64.powi(i32::from(self.speed));
+        match self.activity {
+            Activity::Paused => PlayedFrame::default(),
+            Activity::Stepping(_) => self.play_step(timeline, seconds, limit.saturating_mul(LOOK_AHEAD)),
+            Activity::Ending { seconds_left } => {
+                PlayedFrame { has_paused: self.pause_in(seconds_left - seconds), ..PlayedFrame::default() }
+            }
+            Activity::Playing => {
+                let before = (self.headline.subject, self.countdown_share());
                 let frame = self.play(timeline, texts, seconds, limit);
-                Frame { is_retold: (self.told, self.countdown_share()) != before, ..frame }
+                PlayedFrame { is_retold: (self.headline.subject, self.countdown_share()) != before, ..frame }
             }
         }
     }
 
     /// Returns whether that is now.
     fn pause_in(&mut self, seconds: f64) -> bool {
-        self.ending = Some(seconds);
+        self.activity = Activity::Ending { seconds_left: seconds };
         if seconds <= 0.0 {
             self.set_playing(false);
         }
-        !self.playing
+        !self.is_playing()
     }
 
-    fn play_stride(&mut self, timeline: &mut Timeline, mut seconds: f64, limit: usize) -> Frame {
-        let mut frame = Frame::default();
+    fn play_step(&mut self, timeline: &mut Timeline, mut seconds: f64, limit: usize) -> PlayedFrame {
+        let mut frame = PlayedFrame::default();
         while frame.moves < limit
-            && let Some(stride) = &mut self.stride
+            && let Activity::Stepping(plan) = &mut self.activity
         {
-            if self.gap.is_none() {
-                self.gap = stride.ways.pop_front().map(|way| Gap::along(way, self.head));
+            if self.playhead.running.is_none() {
+                self.playhead.running =
+                    plan.transitions.pop_front().map(|next| RunningTransition::new(self.playhead.time, next));
             }
-            let is_at_stop = stride.ways.is_empty();
-            let Some(left) = self.cross_gap(seconds) else { break };
+            let is_at_stop = plan.transitions.is_empty();
+            let Some(left) = self.advance_playhead(seconds) else { break };
             seconds = left;
 
             if is_at_stop || timeline.step().is_none() {
@@ -339,35 +334,35 @@ impl Player {
         frame
     }
 
-    fn play(&mut self, timeline: &mut Timeline, texts: &Texts, mut seconds: f64, limit: usize) -> Frame {
-        let mut frame = Frame::default();
+    fn play(&mut self, timeline: &mut Timeline, texts: &Texts, mut seconds: f64, limit: usize) -> PlayedFrame {
+        let mut frame = PlayedFrame::default();
         while frame.moves < limit {
-            if self.gap.is_none() {
+            if self.playhead.running.is_none() {
                 if !self.knows_pace(timeline, texts, limit) {
-                    self.shown += seconds;
-                    if let Some(preview) = &mut self.preview {
+                    self.headline.seconds += seconds;
+                    if let LookAhead::Running(preview) = &mut self.look_ahead {
                         preview.note_delay(seconds);
                     }
                     break;
                 }
-                let Some(gap) = self.next_gap(timeline) else { return Frame { rests: true, ..frame } };
-                self.gap = Some(gap);
-                self.follow_pace(timeline);
+                let Some(next) = self.next_transition(timeline) else { return PlayedFrame { rests: true, ..frame } };
+                self.playhead.running = Some(next);
+                self.follow_schedule(timeline);
             }
-            let Some(left) = self.cross_gap(seconds) else { break };
+            let Some(left) = self.advance_playhead(seconds) else { break };
             seconds = left;
 
             let verdict = timeline.driver().verdict();
             let was_over = timeline.driver().outcome().is_some();
-            let Some(happened) = timeline.step() else { return Frame { rests: true, ..frame } };
+            let Some(happened) = timeline.step() else { return PlayedFrame { rests: true, ..frame } };
             frame.moves += 1;
             self.note_move(timeline, &happened);
 
             let ends_passage = happened.moved.starts_step || timeline.driver().outcome().is_some() != was_over;
             if ends_passage || puzzle::stops(timeline, verdict, &happened) {
-                let last_way = if ends_passage { self.way(timeline) } else { None };
-                self.held = 0.0;
-                frame.has_paused = self.pause_in(last_way.map_or(0.0, |way| way.still + way.seconds));
+                let last = if ends_passage { self.scheduled(timeline) } else { None };
+                self.hold_seconds = 0.0;
+                frame.has_paused = self.pause_in(seconds_of(last.as_slice()));
                 break;
             }
         }
@@ -375,101 +370,95 @@ impl Player {
     }
 
     /// Moves the playhead for so many seconds. Returns those that are left when it has reached the next move.
-    fn cross_gap(&mut self, seconds: f64) -> Option<f64> {
-        let gap = self.gap.as_mut()?;
-        let needed = gap.still + gap.show - gap.gone;
-        self.shown += seconds.min(needed);
-
-        if seconds < needed {
-            gap.gone += seconds;
-            let share = if gap.gone > gap.still { (gap.gone - gap.still) / gap.show } else { 0.0 };
-            self.head = gap.from + (gap.to - gap.from) * share;
-            return None;
-        }
-
-        self.head = gap.to;
-        self.gap = None;
-        Some(seconds - needed)
+    fn advance_playhead(&mut self, seconds: f64) -> Option<f64> {
+        let needed = self.playhead.seconds_left()?;
+        self.headline.seconds += seconds.min(needed);
+        self.playhead.advance(seconds);
+        (seconds >= needed).then_some(seconds - needed)
     }
 
     fn note_move(&mut self, timeline: &Timeline, happened: &StepResult) {
-        self.head = self.head.max(micros(timeline.world().now()));
-        self.held = most_important(happened).seconds();
-        if self.held > 0.0 || timeline.is_busy() {
-            self.skipped = 0;
+        self.playhead.time = self.playhead.time.max(SimTime::from(timeline.world().now()));
+        self.hold_seconds = most_important(happened).seconds();
+        if self.hold_seconds > 0.0 || timeline.is_busy() {
+            self.skipped = SimTime::ZERO;
         }
 
-        if has_new_wave(timeline) && matches!(self.told, Told::Wave | Told::Explained) {
-            self.shown = 0.0;
-        }
-        match self.way(timeline) {
-            Some(_) => self.follow_pace(timeline),
-            None => self.told = self.told_at(timeline),
-        }
-    }
-
-    /// Lets the headline say what the pace has planned for this moment.
-    fn follow_pace(&mut self, timeline: &Timeline) {
-        if let Some(way) = self.way(timeline)
-            && way.told != self.told
+        if has_new_wave(timeline) && matches!(self.headline.subject, HeadlineSubject::Wave | HeadlineSubject::Explained)
         {
-            self.told = way.told;
-            self.shown = 0.0;
+            self.headline.seconds = 0.0;
+        }
+        match self.scheduled(timeline) {
+            Some(_) => self.follow_schedule(timeline),
+            None => self.headline.subject = self.subject_at(timeline),
         }
     }
 
-    fn way(&self, timeline: &Timeline) -> Option<Way> {
-        self.pace.as_ref()?.after(timeline.moment()).copied()
+    /// Lets the headline say what the schedule has for this moment.
+    fn follow_schedule(&mut self, timeline: &Timeline) {
+        if let Some(Transition { subject, .. }) = self.scheduled(timeline)
+            && subject != self.headline.subject
+        {
+            self.headline = ShownHeadline { subject, seconds: 0.0 };
+        }
+    }
+
+    fn scheduled(&self, timeline: &Timeline) -> Option<Transition> {
+        let LookAhead::Done(schedule) = &self.look_ahead else { return None };
+        schedule.after(timeline.moment()).copied()
     }
 
     /// Whether it is known how fast to play. What comes is looked at before, a part in each frame.
     fn knows_pace(&mut self, timeline: &Timeline, texts: &Texts, limit: usize) -> bool {
-        if self.pace.as_ref().is_some_and(|pace| pace.goes_on_after(timeline.moment())) {
-            return true;
+        if let LookAhead::Done(schedule) = &self.look_ahead {
+            if schedule.goes_on_after(timeline.moment()) {
+                return true;
+            }
+            self.look_ahead = LookAhead::NotBegun;
         }
-
-        self.pace = None;
         if plays_in_real_time(timeline) || next_move_time(timeline).is_none() {
             return true;
         }
 
-        let start = Start { head: self.head, told: self.told, shown: self.shown, detail: self.detail };
-        let preview = self.preview.get_or_insert_with(|| Preview::new(timeline, texts, start));
-        self.pace = preview.advance(texts, limit.saturating_mul(LOOK_AHEAD));
-        if self.pace.is_some() {
-            self.preview = None;
-        }
-        self.pace.is_some()
+        let mut preview = match std::mem::replace(&mut self.look_ahead, LookAhead::NotBegun) {
+            LookAhead::Running(preview) => preview,
+            LookAhead::NotBegun | LookAhead::Done(_) => Box::new(Preview::new(timeline, texts, self.preview_start())),
+        };
+        self.look_ahead = match preview.advance(texts, limit.saturating_mul(LOOK_AHEAD)) {
+            Some(schedule) => LookAhead::Done(schedule),
+            None => LookAhead::Running(preview),
+        };
+        matches!(self.look_ahead, LookAhead::Done(_))
     }
 
-    fn next_gap(&mut self, timeline: &Timeline) -> Option<Gap> {
+    fn preview_start(&self) -> PreviewStart {
+        let ShownHeadline { subject, seconds } = self.headline;
+        PreviewStart { playhead: self.playhead.time, subject, shown_seconds: seconds, detail: self.detail }
+    }
+
+    fn next_transition(&mut self, timeline: &Timeline) -> Option<RunningTransition> {
         let world = timeline.world();
-        let to = micros(next_move_time(timeline)?);
-        let from = self.head.max(micros(world.now())).min(to);
+        let to = SimTime::from(next_move_time(timeline)?);
+        let from = self.playhead.time.max(world.now().into()).min(to);
+        let usual = Transition::between(world, from, to, timeline.is_busy());
         if plays_in_real_time(timeline) {
-            let still = self.held * HOLD_UNDER_LOAD;
-            return Some(Gap { from, to, still, show: (to - from) / 1e6, gone: 0.0, wait: None });
+            let still_seconds = self.hold_seconds * HOLD_UNDER_LOAD;
+            let moving_seconds = (to - from).real_seconds();
+            return Some(RunningTransition::new(from, Transition { still_seconds, moving_seconds, ..usual }));
         }
 
-        let is_busy = timeline.is_busy();
-        if !is_busy && to - from > latency(world) {
-            self.skipped += (to - from) as u64;
+        if !usual.is_busy && to - from > latency(world) {
+            self.skipped = self.skipped + (to - from);
         }
-        Some(match self.way(timeline) {
+        let transition = match self.scheduled(timeline) {
             // A countdown is short already.
-            Some(way) if way.wait.is_some() => Gap::along(way, from),
-            Some(way) => Gap::along(Way { seconds: puzzle::seconds(timeline, way.seconds), ..way }, from),
-            None => {
-                let show = flow(world, to - from, is_busy).max(self.held);
-                Gap { from, to, still: 0.0, show, gone: 0.0, wait: None }
+            Some(planned) if planned.wait.is_some() => planned,
+            Some(planned) => {
+                Transition { moving_seconds: puzzle::seconds(timeline, planned.moving_seconds), ..planned }
             }
-        })
-    }
-}
-
-impl Gap {
-    fn along(way: Way, from: f64) -> Gap {
-        Gap { from, to: way.at.max(from), still: way.still, show: way.seconds, gone: 0.0, wait: way.wait }
+            None => Transition { moving_seconds: usual.moving_seconds.max(self.hold_seconds), ..usual },
+        };
+        Some(RunningTransition::new(from, transition))
     }
 }
 
@@ -501,10 +490,6 @@ pub fn speed_text(speed: i8) -> String {
 
 fn most_important(happened: &StepResult) -> Importance {
     happened.records.iter().map(|r| importance(&r.event)).max().unwrap_or(Importance::Quiet)
-}
-
-fn micros(at: Instant) -> f64 {
-    at.0 as f64
 }
 
 #[cfg(test)]
@@ -575,9 +560,9 @@ mod tests {
         let (mut player, mut timeline) = fresh();
         play(&mut player, &mut timeline, 3.0);
         player.set_playing(false);
-        let (head, moment) = (player.head(), timeline.moment());
+        let (head, moment) = (player.playhead().micros(), timeline.moment());
         assert_eq!(play(&mut player, &mut timeline, 5.0), 0);
-        assert_eq!((player.head(), timeline.moment()), (head, moment));
+        assert_eq!((player.playhead().micros(), timeline.moment()), (head, moment));
     }
 
     #[test]
@@ -593,15 +578,15 @@ mod tests {
     }
 
     #[test]
-    fn the_head_never_goes_back_and_never_passes_the_next_event() {
+    fn the_playhead_never_goes_back_and_never_passes_the_next_event() {
         let (mut player, mut timeline) = fresh();
         let mut last = 0.0;
         for _ in 0..1200 {
             player.frame(&mut timeline, &english(), 1.0 / 60.0, 60);
-            assert!(player.head() >= last);
-            last = player.head();
+            assert!(player.playhead().micros() >= last);
+            last = player.playhead().micros();
             if let Some(next) = timeline.world().next_event_time() {
-                assert!(last <= micros(next) + 1.0);
+                assert!(last <= SimTime::from(next).micros() + 1.0);
             }
         }
     }
@@ -633,6 +618,6 @@ mod tests {
             player.step(&mut timeline);
         }
         play(&mut player, &mut timeline, 0.5);
-        assert_eq!(player.head(), micros(timeline.world().now()));
+        assert_eq!(player.playhead(), SimTime::from(timeline.world().now()));
     }
 }

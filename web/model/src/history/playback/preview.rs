@@ -8,11 +8,13 @@ use crate::history::driver::Driver;
 use crate::history::importance::importance;
 use crate::history::outcomes::OutcomeKind;
 use crate::history::playback::countdown::Awaited;
-use crate::history::playback::headline::{self, Detail, Told};
-use crate::history::playback::pace::{self, Pace, Way, reading, seconds_of};
+use crate::history::playback::headline::{self, HeadlineDetail, HeadlineSubject};
+use crate::history::playback::pace::{self, reading};
+use crate::history::playback::schedule::{Schedule, Transition, seconds_of};
+use crate::history::playback::scheduler::{self, HeadlineSpan, LONG_WAIT, Scheduler, SpanEnd};
+use crate::history::playback::sim_time::SimTime;
 use crate::history::playback::situation_captions;
-use crate::history::playback::summary::Summary;
-use crate::history::playback::timing::{self, Ending, LONG_WAIT_US, Part, Timing};
+use crate::history::playback::topic_counts::TopicCounts;
 use crate::history::situation::{Situation, Standing};
 use crate::history::timeline::Timeline;
 use crate::history::waves::{FailoverStep, Wave, WaveKind};
@@ -44,18 +46,17 @@ const MAX_MOVES: usize = 20_000;
 
 /// What the headline says at the playhead.
 #[derive(Clone, Copy)]
-pub(super) struct Start {
-    /// Simulated microseconds.
-    pub head: f64,
-    pub told: Told,
+pub(super) struct PreviewStart {
+    pub playhead: SimTime,
+    pub subject: HeadlineSubject,
     /// Seconds for which it has said so.
-    pub shown: f64,
-    pub detail: Detail,
+    pub shown_seconds: f64,
+    pub detail: HeadlineDetail,
 }
 
 /// A wave that lies ahead.
-struct Coming {
-    /// The index of its first way.
+struct WaveAhead {
+    /// The index of its first transition.
     start: usize,
     wave: Wave,
     /// It gets no sentence of its own.
@@ -66,7 +67,7 @@ struct Coming {
     standing: Option<(Discriminant<Standing>, f64)>,
 }
 
-impl Coming {
+impl WaveAhead {
     /// Whether it needs neither a sentence nor a countdown, if something else follows.
     fn is_aside(&self) -> bool {
         self.is_minor && is_about_connection(&self.wave)
@@ -76,27 +77,27 @@ impl Coming {
 pub(super) struct Preview {
     ahead: Ahead,
     from: u64,
-    start: Start,
+    start: PreviewStart,
     /// The most seconds for the passage; `None` outside of one.
-    limit: Option<f64>,
+    passage_seconds: Option<f64>,
     /// The headline that is shown already.
-    first: Part,
+    first: HeadlineSpan,
     /// The seconds to read the situation, if a passage has to begin with that.
-    opening: f64,
+    opening_seconds: f64,
     /// Up to this time it looks for what a fault leads to.
-    aftermath: Instant,
+    aftermath_end: Instant,
     /// The last fault or repair was one of links.
     is_about_links: bool,
     /// The last request was one of a recipe.
     is_about_recipe: bool,
     /// The client of the last command, if that was a request. Even if it runs a recipe, this request is a person's.
     asker: Option<ClientId>,
-    ways: Vec<Way>,
-    waves: Vec<Coming>,
+    transitions: Vec<Transition>,
+    waves: Vec<WaveAhead>,
 }
 
 impl Preview {
-    pub fn new(timeline: &Timeline, texts: &Texts, start: Start) -> Preview {
+    pub fn new(timeline: &Timeline, texts: &Texts, start: PreviewStart) -> Preview {
         let driver = timeline.driver();
         let world = timeline.world();
         let patience = pace::patience(world);
@@ -114,67 +115,76 @@ impl Preview {
             ahead: timeline.ahead(),
             from: timeline.moment(),
             start,
-            limit: if driver.outcome().is_none() { driver.scenario().map(pace::limit) } else { None },
-            first: first_part(timeline, texts, start),
-            opening: if start.told == Told::Nothing { seconds_for_situation(timeline, texts) } else { 0.0 },
-            aftermath: last_change.map_or(Instant::ZERO, |at| at + patience),
+            passage_seconds: if driver.outcome().is_none() {
+                driver.scenario().map(pace::passage_seconds)
+            } else {
+                None
+            },
+            first: first_span(timeline, texts, start),
+            opening_seconds: if start.subject == HeadlineSubject::Nothing {
+                seconds_for_situation(timeline, texts)
+            } else {
+                0.0
+            },
+            aftermath_end: last_change.map_or(Instant::ZERO, |at| at + patience),
             is_about_links: intervention.is_some_and(changes_sides),
             is_about_recipe: recent()
                 .find_map(client_of)
                 .is_some_and(|client| asker != Some(client) && runs_recipe(driver, client)),
             asker,
-            ways: Vec::new(),
+            transitions: Vec::new(),
             waves: Vec::new(),
         }
     }
 
-    /// Looks so many moves further. Returns the pace once it has seen enough.
-    pub fn advance(&mut self, texts: &Texts, moves: usize) -> Option<Pace> {
+    /// Looks so many moves further. Returns the schedule once it has seen enough.
+    pub fn advance(&mut self, texts: &Texts, moves: usize) -> Option<Schedule> {
         if (0..moves).all(|_| self.look_at_move(texts)) {
             return None;
         }
 
-        self.ways.push(Way::to(self.ahead.driver().world(), self.time(), false));
-        Some(Pace::new(self.from, self.ways_without_blank(texts)))
+        self.transitions.push(Transition::to(self.ahead.driver().world(), self.time(), false));
+        Some(Schedule::new(self.from, self.transitions_without_blank(texts)))
     }
 
     /// A passage has no headline before its first wave. If that has to be waited for, it states the situation meanwhile.
     /// Otherwise it gets there quickly.
-    fn ways_without_blank(&mut self, texts: &Texts) -> Vec<Way> {
-        let mut ways = self.best_ways(texts);
-        let count = ways.partition_point(|way| way.told == Told::Nothing);
-        let blank = &mut ways[..count];
+    fn transitions_without_blank(&mut self, texts: &Texts) -> Vec<Transition> {
+        let mut transitions = self.best_transitions(texts);
+        let count = transitions.partition_point(|transition| transition.subject == HeadlineSubject::Nothing);
+        let blank = &mut transitions[..count];
         let seconds = seconds_of(blank);
         if seconds <= MAX_BLANK_SECONDS {
-            return ways;
+            return transitions;
         }
 
-        if self.waves.is_empty() || blank.iter().any(|way| way.wait.is_some()) {
-            self.first = Part { told: Told::Situation, hold: self.opening, ..self.first };
-            return self.best_ways(texts);
+        if self.waves.is_empty() || blank.iter().any(|transition| transition.wait.is_some()) {
+            self.first =
+                HeadlineSpan { subject: HeadlineSubject::Situation, hold_seconds: self.opening_seconds, ..self.first };
+            return self.best_transitions(texts);
         }
-        for way in blank {
-            way.still *= MAX_BLANK_SECONDS / seconds;
-            way.seconds *= MAX_BLANK_SECONDS / seconds;
+        for transition in blank {
+            transition.still_seconds *= MAX_BLANK_SECONDS / seconds;
+            transition.moving_seconds *= MAX_BLANK_SECONDS / seconds;
         }
-        ways
+        transitions
     }
 
     /// The picture has stood still for so many seconds, because the look ahead takes more than a frame.
     pub fn note_delay(&mut self, seconds: f64) {
-        self.first.hold = (self.first.hold - seconds).max(0.0);
+        self.first.hold_seconds = (self.first.hold_seconds - seconds).max(0.0);
     }
 
-    /// Simulated microseconds at the last move.
-    fn time(&self) -> f64 {
-        self.ways.last().map_or(self.start.head, |way| way.at)
+    /// The time of the last move.
+    fn time(&self) -> SimTime {
+        self.transitions.last().map_or(self.start.playhead, |transition| transition.at)
     }
 
     /// Returns whether there is more to look at.
     fn look_at_move(&mut self, texts: &Texts) -> bool {
         let is_busy = self.ahead.is_busy();
         let Some((moved, _)) = self.ahead.step() else { return false };
-        self.ways.push(Way::to(self.ahead.driver().world(), self.time(), is_busy));
+        self.transitions.push(Transition::to(self.ahead.driver().world(), self.time(), is_busy));
 
         let wave = self.ahead.new_waves().find(|wave| seat::is_told(texts, &wave.event)).cloned();
         let has_wave = wave.is_some();
@@ -182,23 +192,23 @@ impl Preview {
             self.add(wave, texts);
         }
 
-        let moves = self.ways.len();
-        if self.limit.is_some() {
+        let moves = self.transitions.len();
+        if self.passage_seconds.is_some() {
             return !moved.starts_step && self.ahead.driver().outcome().is_none() && moves < MAX_MOVES;
         }
         if has_wave {
             return moves < ENOUGH_FREE_MOVES;
         }
 
-        let last_wave_at = self.waves.last().map_or(self.first.last_wave_at, |last| last.wave.at.0 as f64);
-        let rests = self.time() - last_wave_at > LONG_WAIT_US && self.ahead.driver().world().now() > self.aftermath;
+        let last_wave_at = self.waves.last().map_or(self.first.last_wave_at, |last| SimTime::from(last.wave.at));
+        let rests = self.time() - last_wave_at > LONG_WAIT && self.ahead.driver().world().now() > self.aftermath_end;
         moves < if rests { MIN_FREE_MOVES } else { MAX_FREE_MOVES }
     }
 
     fn add(&mut self, wave: Wave, texts: &Texts) {
         let driver = self.ahead.driver();
         if is_upheaval(&wave) {
-            self.aftermath = self.aftermath.max(wave.at + pace::patience(driver.world()));
+            self.aftermath_end = self.aftermath_end.max(wave.at + pace::patience(driver.world()));
         }
         if wave.kind == WaveKind::Intervention {
             self.is_about_links = changes_sides(&wave);
@@ -209,17 +219,17 @@ impl Preview {
 
         // A recipe has dozens of commits and notifications for what is one action to its user.
         let is_result = wave.has_turning_point() || (!self.is_about_recipe && !wave.outcomes.is_empty());
-        let is_personal = self.start.detail == Detail::Actions && (wave.is_action || is_result);
+        let is_personal = self.start.detail == HeadlineDetail::Actions && (wave.is_action || is_result);
         let is_minor = self.is_minor(&wave);
         let standing = if is_minor { self.standing_after(&wave, texts) } else { None };
-        self.waves.push(Coming { start: self.ways.len(), wave, is_minor, is_personal, standing });
+        self.waves.push(WaveAhead { start: self.transitions.len(), wave, is_minor, is_personal, standing });
     }
 
     fn is_minor(&self, wave: &Wave) -> bool {
         if self.start.detail.leaves_out(wave) {
             return true;
         }
-        if self.limit.is_some() {
+        if self.passage_seconds.is_some() {
             return false;
         }
 
@@ -256,17 +266,17 @@ impl Preview {
     }
 
     /// With as many sentences as there is time for.
-    fn best_ways(&self, texts: &Texts) -> Vec<Way> {
-        let timing = Timing {
-            head: self.start.head,
+    fn best_transitions(&self, texts: &Texts) -> Vec<Transition> {
+        let scheduler = Scheduler {
+            playhead: self.start.playhead,
             latency: pace::latency(self.ahead.driver().world()),
-            is_passage: self.limit.is_some(),
+            is_passage: self.passage_seconds.is_some(),
         };
         let ranking = self.ranking();
-        let ways = |count: usize| timing.apply(&self.ways, &self.parts(&ranking[..count], texts));
-        let is_short_enough = |ways: &[Way]| match self.limit {
-            Some(limit) => seconds_of(ways) <= limit,
-            None => seconds_of(&ways[..self.waves.last().map_or(0, |last| last.start)]) <= MAX_FREE_SECONDS,
+        let transitions = |count: usize| scheduler.apply(&self.transitions, &self.spans(&ranking[..count], texts));
+        let is_short_enough = |transitions: &[Transition]| match self.passage_seconds {
+            Some(limit) => seconds_of(transitions) <= limit,
+            None => seconds_of(&transitions[..self.waves.last().map_or(0, |last| last.start)]) <= MAX_FREE_SECONDS,
         };
 
         let mut fits = ranking
@@ -276,13 +286,13 @@ impl Preview {
         let mut too_many = ranking.len() + 1;
         while fits + 1 < too_many {
             let middle = usize::midpoint(fits, too_many);
-            if is_short_enough(&ways(middle)) {
+            if is_short_enough(&transitions(middle)) {
                 fits = middle;
             } else {
                 too_many = middle;
             }
         }
-        ways(fits)
+        transitions(fits)
     }
 
     /// The indices of the waves: first the one that decides a passage or ends a free stretch, then the personal ones,
@@ -294,7 +304,8 @@ impl Preview {
             let wave = &self.waves[*index].wave;
             (wave.weight(), wave.outcomes.first().map(OutcomeKind::weight), importance(&wave.event))
         };
-        let decisive = if self.limit.is_some() { all.clone().max_by_key(rank) } else { all.clone().next_back() };
+        let decisive =
+            if self.passage_seconds.is_some() { all.clone().max_by_key(rank) } else { all.clone().next_back() };
 
         let mut ranking: Vec<usize> = all.collect();
         order::sort_by_key(&mut ranking, |index| {
@@ -304,93 +315,97 @@ impl Preview {
     }
 
     /// The headlines if the `chosen` waves get their sentences.
-    fn parts(&self, chosen: &[usize], texts: &Texts) -> Vec<Part> {
-        let mut parts = vec![self.first];
+    fn spans(&self, chosen: &[usize], texts: &Texts) -> Vec<HeadlineSpan> {
+        let mut spans = vec![self.first];
         let mut told_standing = None;
         // Between a person's actions, the steps that there is no time for pass under the sentence of their cause.
-        let has_actions = self.waves.iter().any(|coming| coming.is_personal && coming.wave.is_action);
+        let has_actions = self.waves.iter().any(|ahead| ahead.is_personal && ahead.wave.is_action);
         let is_quiet = |index: usize| {
-            let Coming { wave, is_minor, .. } = &self.waves[index];
+            let WaveAhead { wave, is_minor, .. } = &self.waves[index];
             *is_minor || (has_actions && wave.outcomes.is_empty() && !chosen.contains(&index))
         };
         let is_hurried = |index: usize| !is_quiet(index) && !chosen.contains(&index);
-        let waves: Vec<(usize, &Coming)> = self.waves.iter().enumerate().collect();
+        let waves: Vec<(usize, &WaveAhead)> = self.waves.iter().enumerate().collect();
 
         for together in waves.chunk_by(|(a, _), (b, _)| is_hurried(*a) && is_hurried(*b)) {
             let (index, first) = together[0];
-            let Some(before) = parts.last_mut() else { break };
+            let Some(before) = spans.last_mut() else { break };
             // Suppose that a client connects again while servers still wait after a repair. That is one wait, not two.
-            if first.is_aside() && !self.waves[index..].iter().all(Coming::is_aside) {
+            if first.is_aside() && !self.waves[index..].iter().all(WaveAhead::is_aside) {
                 self.keep_headline(before);
                 continue;
             }
 
-            let follows_wait = first.wave.at.0 as f64 - before.last_wave_at >= LONG_WAIT_US;
+            let follows_wait = SimTime::from(first.wave.at) - before.last_wave_at >= LONG_WAIT;
             let news = first.standing.filter(|(standing, _)| told_standing != Some(*standing));
 
-            let mut part = if together.len() > 1 {
-                let summary =
-                    together.iter().fold(Summary::default(), |summary, (_, coming)| summary.with(&coming.wave));
-                Part::new(Told::FastForward(summary), reading([summary.fast_forward(texts).as_str()]))
+            let mut span = if together.len() > 1 {
+                let counts =
+                    together.iter().fold(TopicCounts::default(), |counts, (_, ahead)| counts.with(&ahead.wave));
+                HeadlineSpan::new(HeadlineSubject::FastForward(counts), reading([counts.fast_forward(texts).as_str()]))
             } else if !is_quiet(index) {
-                let is_decisive = self.limit.is_some() && chosen.first() == Some(&index);
-                part_of_wave(texts, &first.wave, if is_decisive { Told::Explained } else { Told::Wave })
+                let is_decisive = self.passage_seconds.is_some() && chosen.first() == Some(&index);
+                span_of_wave(
+                    texts,
+                    &first.wave,
+                    if is_decisive { HeadlineSubject::Explained } else { HeadlineSubject::Wave },
+                )
             } else if let Some((standing, seconds)) = news {
                 told_standing = Some(standing);
-                Part::new(Told::Situation, seconds)
+                HeadlineSpan::new(HeadlineSubject::Situation, seconds)
             } else if follows_wait {
-                Part::new(Told::Situation, timing::MAX_HOLD_SECONDS)
+                HeadlineSpan::new(HeadlineSubject::Situation, scheduler::MAX_HOLD_SECONDS)
             } else {
                 self.keep_headline(before);
-                before.last_wave_at = first.wave.at.0 as f64;
+                before.last_wave_at = SimTime::from(first.wave.at);
                 continue;
             };
 
-            let has_messages = self.ways[before.start..first.start].iter().all(|way| way.is_busy);
-            before.ending = Ending::Wave(Awaited::before(&first.wave, has_messages));
-            part.start = first.start;
-            part.last_wave_at = together[together.len() - 1].1.wave.at.0 as f64;
-            parts.push(part);
+            let has_messages = self.transitions[before.start..first.start].iter().all(|transition| transition.is_busy);
+            before.ending = SpanEnd::Wave(Awaited::before(&first.wave, has_messages));
+            span.start = first.start;
+            span.last_wave_at = SimTime::from(together[together.len() - 1].1.wave.at);
+            spans.push(span);
         }
-        parts
+        spans
     }
 
     /// Lets a minor wave pass under the headline before it.
-    fn keep_headline(&self, part: &mut Part) {
-        if part.told == Told::Wave {
-            part.told = Told::Held(self.from + part.start as u64);
+    fn keep_headline(&self, span: &mut HeadlineSpan) {
+        if span.subject == HeadlineSubject::Wave {
+            span.subject = HeadlineSubject::Held(self.from + span.start as u64);
         }
     }
 }
 
 /// The headline that is shown already, with the seconds that it still needs.
-fn first_part(timeline: &Timeline, texts: &Texts, start: Start) -> Part {
-    let mut part = match (start.told, start.told.wave(timeline, texts)) {
-        (Told::Situation, _) => Part::new(Told::Situation, timing::MAX_HOLD_SECONDS),
-        (_, Some(wave)) => part_of_wave(texts, wave, start.told),
-        (_, None) => Part::new(start.told, 0.0),
+fn first_span(timeline: &Timeline, texts: &Texts, start: PreviewStart) -> HeadlineSpan {
+    let mut span = match (start.subject, start.subject.wave(timeline, texts)) {
+        (HeadlineSubject::Situation, _) => HeadlineSpan::new(HeadlineSubject::Situation, scheduler::MAX_HOLD_SECONDS),
+        (_, Some(wave)) => span_of_wave(texts, wave, start.subject),
+        (_, None) => HeadlineSpan::new(start.subject, 0.0),
     };
-    part.hold = (part.hold - start.shown).max(0.0);
+    span.hold_seconds = (span.hold_seconds - start.shown_seconds).max(0.0);
 
     // Messages can still be on their way when a passage begins, or when playback goes on after a pause.
-    let last_wave = headline::told_waves(timeline, texts).next().filter(|_| start.told != Told::Nothing);
-    part.last_wave_at = last_wave.map_or(start.head, |wave| wave.at.0 as f64);
-    part
+    let last_wave = headline::told_waves(timeline, texts).next().filter(|_| start.subject != HeadlineSubject::Nothing);
+    span.last_wave_at = last_wave.map_or(start.playhead, |wave| SimTime::from(wave.at));
+    span
 }
 
 fn seconds_for_situation(timeline: &Timeline, texts: &Texts) -> f64 {
     let (world, mirror) = (timeline.world(), timeline.driver().mirror());
     let view = world.view_with(Vec::new(), &mut TransactionCache::default());
     let caption = Situation::of(world, &view, mirror).map(|situation| situation_captions::caption(texts, &situation));
-    caption.map_or(timing::MAX_HOLD_SECONDS, |caption| reading([caption.text.as_str()]))
+    caption.map_or(scheduler::MAX_HOLD_SECONDS, |caption| reading([caption.text.as_str()]))
 }
 
-fn part_of_wave(texts: &Texts, wave: &Wave, told: Told) -> Part {
+fn span_of_wave(texts: &Texts, wave: &Wave, subject: HeadlineSubject) -> HeadlineSpan {
     // The size of a quorum is one word, whatever it is.
     let caption = headline::caption(texts, wave, 2);
-    let has_two_lines = told == Told::Explained || headline::needs_second_line(wave);
+    let has_two_lines = subject == HeadlineSubject::Explained || headline::needs_second_line(wave);
     let hold = reading([caption.text.as_str(), if has_two_lines { &caption.why } else { "" }]);
-    Part { is_passing: headline::is_step(wave), ..Part::new(told, hold) }
+    HeadlineSpan { is_passing: headline::is_step(wave), ..HeadlineSpan::new(subject, hold) }
 }
 
 /// Whether a client only loses its connection, finds a new one, or learns of an expiry that has been told. Its label shows that.

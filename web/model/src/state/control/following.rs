@@ -146,7 +146,7 @@ impl State {
         }
 
         let before = self.timeline().moment();
-        let has_stopped = self.complete_stride();
+        let has_stopped = self.complete_step();
         self.move_following(|following, playback, viewpoint| Some(following.skip_travel(playback, viewpoint)));
         has_stopped || self.timeline().moment() != before
     }

@@ -17,7 +17,7 @@ impl State {
 
         // Suppose that Step says that nothing new is coming, and then plays the last events. The notice is about the
         // moment at which that ends.
-        let is_on_its_way = self.goal().is_some() || self.player().is_striding();
+        let is_on_its_way = self.goal().is_some() || self.player().is_stepping();
         if is_on_its_way && !notice.has_fact() && matches!(subject, Subject::Moment | Subject::Frontier) {
             return;
         }

@@ -1,7 +1,7 @@
 //! Steps from wave to wave.
 
 use crate::history::playback::headline::told_waves;
-use crate::history::playback::stride::Stride;
+use crate::history::playback::step_plan::StepPlan;
 use crate::state::State;
 use crate::state::notice::Notice;
 use crate::texts::Key;
@@ -9,7 +9,7 @@ use crate::texts::Key;
 impl State {
     /// A press during the motion completes it, and begins the next. So each press is one wave, however quick they are.
     pub(super) fn next_wave(&mut self) {
-        if self.complete_stride() && self.passage().is_some_and(|passage| passage.seen.is_some()) {
+        if self.complete_step() && self.passage().is_some_and(|passage| passage.seen.is_some()) {
             return;
         }
 
@@ -18,13 +18,13 @@ impl State {
             return;
         }
 
-        let stride = Stride::to_next_wave(self.timeline(), &self.texts, self.player().head());
-        if stride.is_last {
+        let plan = StepPlan::to_next_wave(self.timeline(), &self.texts, self.player().playhead());
+        if plan.is_last {
             self.playback.player.rest();
             self.notify(Notice::new(Key::WaveNothing));
         }
-        if stride.moves() > 0 {
-            self.playback.player.begin_stride(stride);
+        if plan.moves() > 0 {
+            self.playback.player.begin_step(plan);
         }
     }
 
@@ -35,19 +35,19 @@ impl State {
         let Some(previous) = starts().find(|start| *start < current) else { return self.seek(0) };
 
         self.seek(previous);
-        let stride = Stride::within_wave(self.timeline(), &self.texts);
-        self.playback.player.begin_stride(stride);
-        self.complete_stride();
+        let plan = StepPlan::within_wave(self.timeline(), &self.texts);
+        self.playback.player.begin_step(plan);
+        self.complete_step();
     }
 
     /// Returns whether Step was in motion.
-    pub(super) fn complete_stride(&mut self) -> bool {
-        let is_striding = self.player().is_striding();
-        if is_striding {
-            self.playback.player.complete_stride(&mut self.playback.timeline);
+    pub(super) fn complete_step(&mut self) -> bool {
+        let is_stepping = self.player().is_stepping();
+        if is_stepping {
+            self.playback.player.complete_step(&mut self.playback.timeline);
             self.refresh();
         }
-        is_striding
+        is_stepping
     }
 
     /// Ends playback and the run to a goal, and clears the stage.

@@ -146,7 +146,7 @@ fn messages(state: &State) -> Vec<(u64, u8)> {
     let mut messages = Vec::new();
     for flight in state.view().flights.iter().filter(|flight| !flight.message.is_heartbeat && !flight.lost) {
         let length = (flight.due.0 - flight.sent.0).max(1) as f64;
-        let share = (state.player().head() - flight.sent.0 as f64) / length;
+        let share = (state.player().playhead().micros() - flight.sent.0 as f64) / length;
         messages.push((flight.id, (share.clamp(0.0, 1.0) * STEPS_OF_A_WAY) as u8));
     }
     messages

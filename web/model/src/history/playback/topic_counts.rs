@@ -32,15 +32,15 @@ const IMPLIED: [(Key, Key); 4] = [
 
 /// How often each topic occurs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Summary([u16; TOPICS.len()]);
+pub struct TopicCounts([u16; TOPICS.len()]);
 
-impl Summary {
-    pub fn of<'a>(outcomes: impl IntoIterator<Item = &'a OutcomeKind>) -> Summary {
-        outcomes.into_iter().map(topic_of).fold(Summary::default(), Summary::with_topic)
+impl TopicCounts {
+    pub fn of<'a>(outcomes: impl IntoIterator<Item = &'a OutcomeKind>) -> TopicCounts {
+        outcomes.into_iter().map(topic_of).fold(TopicCounts::default(), TopicCounts::with_topic)
     }
 
-    pub(super) fn with(self, wave: &Wave) -> Summary {
-        let summary = wave.outcomes.iter().map(topic_of).fold(self, Summary::with_topic);
+    pub(super) fn with(self, wave: &Wave) -> TopicCounts {
+        let summary = wave.outcomes.iter().map(topic_of).fold(self, TopicCounts::with_topic);
         match wave.kind {
             WaveKind::Failover(step) if step <= FailoverStep::Elected => summary.with_topic(Key::WaveThemeElection),
             WaveKind::Failover(_) => summary.with_topic(Key::WaveThemeRecovery),
@@ -49,7 +49,7 @@ impl Summary {
         }
     }
 
-    fn with_topic(mut self, topic: Key) -> Summary {
+    fn with_topic(mut self, topic: Key) -> TopicCounts {
         if let Some(index) = TOPICS.iter().position(|known| *known == topic) {
             self.0[index] = self.0[index].saturating_add(1);
         }
